@@ -21,11 +21,15 @@ enum { MARK_UP = 1, MARK_DIRTY = 2, MARK_PROMOTED = 4 };
 
 /* ---- what the core knows ---- */
 
-/* The rows are those of the view that is installed here. */
+/* The rows are those of the view that is installed here. That of a group which has come with a
+ * configuration is not written before the group is given to somebody. */
 static bool is_settled(const struct core *c, uint16_t group)
 {
+	uint64_t epoch = c->intents[group].version.epoch;
+
 	return own(c)->installed.epoch && c->lease_valid && own(c)->mode == NODE_MODE_ONLINE &&
-	       !core_suspended(c) && c->intents[group].version.epoch == own(c)->installed.epoch;
+	       !core_suspended(c) &&
+	       (epoch ? epoch == own(c)->installed.epoch : forget_has_caught_up(c));
 }
 
 static bool depends(const struct core_resource_config *cfg, uint16_t on)
