@@ -31,7 +31,7 @@ B        := build$(if $(FLAVOUR),/flavour$(FLAVOUR))
 PKGS     := libsystemd libnl-3.0 libconfig jansson nettle libbpf
 pkg       = $(call once,pkg$(subst $(space),,$(1)),$(1))
 once      = $(if $(filter undefined,$(origin $(1))),$(eval $(1) := $(shell pkg-config $(2) 2>/dev/null)))$($(1))
-PKG_CFLAGS = $(call pkg,--cflags $(PKGS))
+PKG_CFLAGS = $(call pkg,--cflags $(PKGS)) $(patsubst -I%,-isystem %,$(call pkg,--cflags libpq))
 PKG_LIBS   = $(call pkg,--libs $(PKGS))
 FENCE_IPMI_LIBS   = $(call pkg,--libs libfreeipmi) # of the fence agents alone
 FENCE_MODBUS_LIBS = $(call pkg,--libs libmodbus)
@@ -41,11 +41,12 @@ TLS_LIBS   = $(call pkg,--libs gnutls) # of what speaks TLS: channel and gateway
 REST_LIBS  = $(call pkg,--libs libmicrohttpd) $(TLS_LIBS) -lpam # of the gateway alone
 # Sanitizers take crypt() over at the start, when PAM's modules have not loaded it yet.
 REST_LIBS  += $(if $(SAN),-Wl$(comma)--no-as-needed -lcrypt)
+PQ_LIBS    = $(call pkg,--libs libpq) # of holdfast-postgres alone
 EXPAT_LIBS = $(call pkg,--libs expat) # of holdfast-tool
 # Who only builds is told what is missing; all other goals install it.
 TELL      := $(if $(filter-out all install build/%,$(MAKECMDGOALS)),,--tell)
 libraries:
-	$(Q)pkg-config --exists $(PKGS) mount blkid gnutls libfreeipmi libmodbus libmicrohttpd expat libcurl 2>/dev/null && \
+	$(Q)pkg-config --exists $(PKGS) mount blkid gnutls libfreeipmi libmodbus libmicrohttpd expat libcurl libpq 2>/dev/null && \
 	  type clang llvm-strip >/dev/null 2>&1 && [ -e /usr/include/scsi/sg_cmds_extra.h ] || packaging/install-deps $(TELL) build
 # The packages of a part, see there. The first line of a recipe that needs them.
 needs     = $(Q)packaging/install-deps
@@ -65,7 +66,7 @@ LDFLAGS   = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV),
 archive   = $(B)/lib/lib$(subst /,-,$(1)).a
 AGENT    := $(addprefix agent/,api apply fence guard files machine peers trace) agent
 TOOLS    := tools tools/simulate
-MODULES  := util core core/events hb net proc store config report resource monitor fence fence/agents disk volume ctl ctl/channel ctl/site ctl/etcd setup $(AGENT) manage $(TOOLS) cli cli/compat rest
+MODULES  := util core core/events hb net proc store config report resource monitor fence fence/agents disk volume postgres ctl ctl/channel ctl/site ctl/etcd setup $(AGENT) manage $(TOOLS) cli cli/compat rest
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(wildcard $(1)/*.c))
 module_obj = $(patsubst %.c,$(B)/obj/%.o,$(call module_src,$(1)))
 LIBS     := $(foreach m,$(MODULES),$(if $(call module_src,$(m)),$(call archive,$(m))))
@@ -131,7 +132,7 @@ PROGRAMS := $(if $(wildcard agent/main.c),$(B)/bin/holdfastd) $(if $(wildcard cl
             $(if $(wildcard ctl/channel/main.c),$(B)/bin/holdfast-channel) \
             $(if $(wildcard ctl/site/main.c),$(B)/bin/holdfast-site) \
             $(if $(wildcard ctl/etcd/main.c),$(B)/bin/holdfast-etcd) \
-            $(if $(wildcard tools/main.c),$(B)/bin/holdfast-tool) $(B)/bin/holdfast-import $(B)/bin/holdfast-connections \
+            $(if $(wildcard tools/main.c),$(B)/bin/holdfast-tool) $(B)/bin/holdfast-import $(B)/bin/holdfast-connections $(B)/bin/holdfast-postgres \
             $(if $(wildcard setup/main.c),$(B)/bin/holdfast-setup) \
             $(if $(wildcard cli/compat/main.c),$(B)/bin/holdfast-compat) \
             $(if $(wildcard rest/main.c),$(B)/bin/holdfast-rest) $(B)/bin/holdfast-clients \
@@ -176,6 +177,8 @@ $(B)/bin/holdfast-disk: $(B)/obj/disk/main.o $(call lib,disk store proc util)
 	$(call own_link,$(DISK_LIBS) $(call pkg,--libs jansson libconfig))
 $(B)/bin/holdfast-volume: $(B)/obj/volume/main.o $(call lib,volume proc util)
 	$(call own_link,$(call pkg,--libs libnl-3.0))
+$(B)/bin/holdfast-postgres: $(B)/obj/postgres/main.o $(call lib,postgres ctl proc util)
+	$(call own_link,$(PQ_LIBS) $(call pkg,--libs jansson))
 $(B)/bin/holdfast-drbd: $(B)/obj/volume/main_drbd.o $(call lib,volume proc util)
 	$(call own_link)
 $(B)/bin/fence_holdfast_ipmi: $(B)/obj/fence/agents/main_ipmi.o $(call lib,fence/agents proc util)

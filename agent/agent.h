@@ -71,6 +71,7 @@ struct agent {
 	struct arbiters *arbiters;
 	struct disk_link *disk;
 	struct volumes *volumes;
+	struct databases *databases;
 	struct site_process *sites;
 	struct etcd_link *etcd;
 	struct files *files;

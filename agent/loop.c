@@ -353,6 +353,7 @@ static bool choose_time(struct agent *agent)
 static void turn_end(struct agent *agent)
 {
 	step_settle(agent);
+	databases_settle(agent->databases, clock_boot());
 	show_life(agent);
 	choose_wakes(agent);
 	agent->others_at = others_deadline(agent);
@@ -454,6 +455,7 @@ static int on_reload(sd_event_source *, const struct signalfd_siginfo *, void *u
 	sites_keys(agent->sites, &keys);
 	etcd_link_reload(agent->etcd);
 	volumes_keys(agent->volumes, &keys);
+	databases_keys(agent->databases, &keys);
 	log_notice("read %s again: %u key%s, signing with %08" PRIx32, agent->host.config->key_file,
 		   keys.n, keys.n == 1 ? "" : "s", keys.id[0]);
 	hb_keys_wipe(&keys);

@@ -150,7 +150,7 @@ static int open_heartbeat(struct agent *agent)
 		.n_groups = config->n_groups,
 		.n_resources = config->n_resources,
 		.n_monitors = config->n_monitors,
-		.n_volumes = config->n_volumes,
+		.n_volumes = config_core_volumes(config),
 		.objects_hash = config->objects_hash,
 	};
 	lan->self = agent->host.self;
@@ -179,6 +179,8 @@ static int open_heartbeat(struct agent *agent)
 		r = etcd_link_new(&agent->host, agent->sites, &agent->etcd);
 	if (r >= 0)
 		r = volumes_new(&agent->host, &lan->keys, &agent->volumes);
+	if (r >= 0)
+		r = databases_new(&agent->host, &lan->keys, &agent->databases);
 	hb_keys_wipe(&lan->keys);
 	return r;
 }
@@ -238,6 +240,7 @@ static int start_api(struct agent *agent)
 		.disk = agent->disk,
 		.monitors = agent->monitors,
 		.volumes = agent->volumes,
+		.databases = agent->databases,
 		.sites = agent->sites,
 		.etcd = agent->etcd,
 		.notify = agent->notify,
@@ -532,6 +535,7 @@ struct agent *agent_free(struct agent *agent)
 	agent->arbiters = arbiters_free(agent->arbiters);
 	agent->disk = disk_link_free(agent->disk);
 	agent->volumes = volumes_free(agent->volumes, agent->left);
+	agent->databases = databases_free(agent->databases);
 	agent->resources = resources_free(agent->resources);
 	agent->host.jobs = proc_jobs_free(agent->host.jobs);
 	kernel_stop(&agent->kernel);

@@ -227,7 +227,10 @@ static void carry_out(struct agent *agent, const struct core_action *action, ha_
 		apply_action(agent->apply, action);
 		break;
 	case CORE_ACTION_VOLUME:
-		volumes_allow(agent->volumes, action);
+		if (action->volume.volume < agent->host.config->n_volumes)
+			volumes_allow(agent->volumes, action);
+		else
+			databases_allow(agent->databases, action);
 		break;
 	case CORE_ACTION_FENCE:
 	case CORE_ACTION_FENCE_CANCEL:

@@ -83,7 +83,7 @@ static void change_heartbeat(struct agent *agent)
 		.n_groups = config->n_groups,
 		.n_resources = config->n_resources,
 		.n_monitors = config->n_monitors,
-		.n_volumes = config->n_volumes,
+		.n_volumes = config_core_volumes(config),
 		.objects_hash = config->objects_hash,
 	};
 
@@ -141,6 +141,7 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
 	sites_reload(agent->sites);
 	etcd_link_reload(agent->etcd);
 	volumes_reload(agent->volumes);
+	databases_reload(agent->databases);
 	arbiters_reload(agent->arbiters);
 	fencing_reload(agent->fencing);
 	warnings_config(&agent->warnings, agent->apply->pending_report);

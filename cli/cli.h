@@ -118,6 +118,8 @@ cli_function cli_volume_create, cli_volume_resize, cli_volume_snapshot, cli_volu
 	cli_volume_pair, cli_volume_pause, cli_volume_resume, cli_volume_switch, cli_volume_unpair;
 cli_function cli_config_check, cli_config_apply, cli_config_export, cli_config_diff,
 	cli_config_show;
+cli_function cli_postgres_create, cli_postgres_promote;
+extern const struct render_kind cli_databases; /* for cli_list() */
 cli_function cli_disk_init, cli_disk_show, cli_disk_wipe;
 cli_function cli_import, cli_beside, cli_changeover, cli_may_reboot, cli_keygen, cli_version,
 	cli_help;

@@ -136,6 +136,15 @@ static const struct cli_option changeover_options[] = {
 	{0},
 };
 
+static const struct cli_option postgres_options[] = {
+	{"address", 0, "IP",
+	 "floating IP for clients, such as 10.0.0.100/24; else it is asked for"},
+	{"standby", 0, "NODE", "node of the standby, if more than one other can run groups"},
+	{"data-directory", 0, "DIR", "if this node has more than one, or at an unusual place"},
+	{"yes", 'y', NULL, "do not ask for confirmation"},
+	{0},
+};
+
 static const struct cli_option beside_options[] = {
 	{"for", 0, "TIME", "end after this time, as in 10m, not by Ctrl-C"},
 	{"run-checks", 0, NULL, "run each check script of the other cluster once"},
@@ -575,6 +584,17 @@ const struct cli_command cli_commands[] = {
 	 "again.\n"
 	 "Exit status 0: done; 1: not done, services keep running.",
 	 changeover_options, cli_changeover, NULL},
+	{"postgres create", "[NAME]", 0, 1,
+	 "give the PostgreSQL of this node a synchronous standby and a floating IP",
+	 "NAME is that of the group and the database (default: db). The server restarts once. Shows\n"
+	 "progress until the standby is complete. If it is interrupted, run it again.",
+	 postgres_options, cli_postgres_create, NULL},
+	{"postgres list", "[NAME]", 0, 1, "list the databases, their primaries and standbys", NULL,
+	 NULL, cli_list, &cli_databases},
+	{"postgres promote", "NAME NODE", 2, 2,
+	 "use the old data of NODE, because the newest data are lost for good",
+	 "Without the option it says what would be lost. For a planned switch: holdfast group move",
+	 promote_options, cli_postgres_promote, ORDER("VolumePromote", "database", "volume")},
 	{"disk init", "DEVICE", 1, 1,
 	 "make a quorum disk of a disk or partition that all nodes share",
 	 "It needs 16 MiB. A disk that is in use or contains anything is refused. "

@@ -6,6 +6,7 @@
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "util/file.h"
+#include "util/program.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -179,6 +180,27 @@ enum cli_exit config_ask_changed(struct cli *cli, const char *word, const char *
 		return code;
 	input = json_pack("{s:s, s:s}", "text", text, key, value);
 	return tool_ask(cli, argv, input, ret);
+}
+
+enum cli_exit config_apply_text(const struct cli *cli, const char *text)
+{
+	char *argv[] = {(char *)"holdfast",
+			(char *)"config",
+			(char *)"apply",
+			(char *)"/dev/stdin",
+			(char *)"--yes",
+			(char *)"--socket",
+			(char *)(uintptr_t)cli->socket,
+			cli->host ? (char *)"--host" : NULL,
+			(char *)(uintptr_t)cli->host,
+			NULL};
+	_cleanup_close_ int in = file_in_memory("holdfast-changed", text, strlen(text));
+	_cleanup_close_ int silence = cli->json ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
+	int r;
+
+	fflush(cli->out);
+	r = in < 0 ? in : program_complete(argv, in, silence < 0 ? STDOUT_FILENO : silence, -1);
+	return r < 0 ? CLI_FAILED : (enum cli_exit)r;
 }
 
 static int write_text(const char *path, bool replace, const char *text, size_t n)

@@ -7,6 +7,9 @@
 
 #include <string.h>
 
+const struct render_kind cli_databases = {0, "Database", "database", "databases",
+					  fields_of_database};
+
 /* What a monitor says on each server, without blanks. */
 static void print_places(const struct render *render, const json_t *monitor)
 {
@@ -119,7 +122,10 @@ enum cli_exit cli_list(struct cli *cli, const struct cli_args *args)
 	code = call_status(cli, &status);
 	if (code != CLI_OK)
 		return code;
-	while (!kind->kind || strncmp(cli->command, kind->kind, strlen(kind->kind)) != 0)
+	if (args->with)
+		kind = args->with;
+	while (!args->with &&
+	       (!kind->kind || strncmp(cli->command, kind->kind, strlen(kind->kind)) != 0))
 		kind++;
 	rows = render_select(status, kind, name);
 	snprintf(error, sizeof error, "NoSuch%s", kind->title);

@@ -96,6 +96,30 @@ static void volumes(const struct render *render, const json_t *status)
 	}
 }
 
+static void databases(const struct render *render, const json_t *status)
+{
+	const json_t *database, *copy;
+
+	if (json_array_size(json_object_get(status, "databases")))
+		fputs("  <database>\n", render->out);
+	field_each (database, status, "databases") {
+		render_head(render, database, field_string(database, "status"));
+		field_each (copy, database, "copies") {
+			const char *server = field_string(copy, "server");
+			bool primary = field_is(database, "current", server);
+
+			render_item_name(render, server);
+			render_copy(render, copy);
+			if (primary)
+				fputs(", primary", render->out);
+			else if (json_is_integer(json_object_get(database, "behind_bytes")))
+				fprintf(render->out, ", standby, lag %lld bytes",
+					field_integer(database, "behind_bytes"));
+			fputc('\n', render->out);
+		}
+	}
+}
+
 static void monitors(const struct render *render, const json_t *status)
 {
 	const json_t *monitor;
@@ -118,6 +142,7 @@ void render_summary(const struct render *render, const json_t *status)
 	servers(render, status);
 	groups(render, status);
 	volumes(render, status);
+	databases(render, status);
 	monitors(render, status);
 	render_end(render);
 }

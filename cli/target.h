@@ -69,6 +69,8 @@ _must_check_ enum cli_exit config_get_text(struct cli *cli, char **ret, size_t *
  * *ret, the caller's, has it as "text". */
 _must_check_ enum cli_exit config_ask_changed(struct cli *cli, const char *word, const char *key,
 					      const char *value, json_t **ret);
+/* Applies a text as a person would: every node checks it, and what runs goes on. */
+enum cli_exit config_apply_text(const struct cli *cli, const char *text);
 
 /* The text of a file; CLI_FAILED with a message if it cannot be sent. */
 _must_check_ enum cli_exit config_read_file(struct cli *cli, const char *path, char **ret,

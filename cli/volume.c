@@ -10,7 +10,6 @@
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/parse.h"
-#include "util/program.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,26 +17,6 @@
 #include <unistd.h>
 
 /* ---- where volumes are kept, for the first one: the configuration says so from then on ---- */
-
-/* As a person would: every node checks it, and what runs goes on. */
-static enum cli_exit apply(const struct cli *cli, const char *text)
-{
-	char *argv[] = {(char *)"holdfast",
-			(char *)"config",
-			(char *)"apply",
-			(char *)"/dev/stdin",
-			(char *)"--yes",
-			(char *)"--socket",
-			(char *)(uintptr_t)cli->socket,
-			cli->host ? (char *)"--host" : NULL,
-			(char *)(uintptr_t)cli->host,
-			NULL};
-	_cleanup_close_ int in = file_in_memory("holdfast-storage", text, strlen(text));
-	_cleanup_close_ int silence = cli->json ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
-	int r = in < 0 ? in : program_complete(argv, in, silence < 0 ? STDOUT_FILENO : silence, -1);
-
-	return r < 0 ? CLI_FAILED : (enum cli_exit)r;
-}
 
 /* Has the cluster keep volumes in a volume group, "vg0" or, with a thin pool, "vg0/pool". */
 static enum cli_exit storage_set(struct cli *cli, const char *place)
@@ -47,8 +26,7 @@ static enum cli_exit storage_set(struct cli *cli, const char *place)
 
 	if (code != CLI_OK || !*field_string(answer, "text"))
 		return code;
-	fflush(cli->out);
-	return apply(cli, field_string(answer, "text"));
+	return config_apply_text(cli, field_string(answer, "text"));
 }
 
 #define ACCEPT_TIMEOUT_US    (120 * USEC_PER_SEC) /* every node checks the configuration */

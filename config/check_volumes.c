@@ -2,6 +2,7 @@
 /* What replicated volumes need of the rest of the file (docs/volumes.md). */
 #include "config/internal.h"
 #include "include/copies.h"
+#include "include/resource.h"
 #include "include/volume.h"
 
 #include <string.h>
@@ -57,6 +58,31 @@ const struct pair_config *config_volume_pair(const struct config *config, uint8_
 	int i = config_find(config, CONFIG_PAIR, config->volumes[volume].name);
 
 	return i >= 0 && config->pairs[i].site[0] ? &config->pairs[i] : NULL;
+}
+
+void config_find_databases(struct config *config, struct config_report *report)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (!r->type->database)
+			continue;
+		if (config->groups[r->group].n_nodes != VOLUME_COPIES) {
+			config_error(report, CONFIG_RESOURCE, r,
+				     "a database has a primary and one standby. Name two nodes in "
+				     "group \"%s\": nodes = [ \"n1\", \"n2\" ];",
+				     config->groups[r->group].name);
+		} else if (config_find(config, CONFIG_VOLUME, r->name) >= 0) {
+			config_error(report, CONFIG_RESOURCE, r, "a volume has the same name");
+		} else if (config_core_volumes(config) == VOLUMES_MAX) {
+			config_error(report, CONFIG_RESOURCE, r,
+				     "a cluster can have %d volumes and databases in all",
+				     VOLUMES_MAX);
+		} else {
+			config->databases[config->n_databases] = r->type->database(r);
+			config->databases[config->n_databases++].resource = i;
+		}
+	}
 }
 
 /* ---- links between copies ---- */
@@ -167,12 +193,13 @@ static void check_pair(const struct config *config, const struct pair_config *pa
 /* Rule U11: the row that says which copy is complete must be one. */
 static void check_quorum(const struct config *config, struct config_report *report)
 {
-	if (config_has_arbiter(config) && config->n_volumes)
+	if (config_has_arbiter(config) && config_core_volumes(config))
 		config_report_error(
 			report, config_key_line(config, "arbiter"),
-			"arbiter: with an arbiter alone, both nodes could change a volume while "
+			"arbiter: with an arbiter alone, both nodes could change a %s while "
 			"they cannot reach each other. Use a quorum_disk, fencing, or a third node "
-			"(witness = true) instead");
+			"(witness = true) instead",
+			config->n_volumes ? "volume" : "database");
 }
 
 /* Somewhere both its group and its data can be. */

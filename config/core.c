@@ -56,6 +56,8 @@ static uint64_t objects_hash(const struct config *config)
 		hash = hash_text(hash, config->volumes[i].name);
 		hash = hash64_u64(hash, config->volumes[i].id); /* another one of that name */
 	}
+	for (uint8_t i = 0; i < config->n_databases; i++)
+		hash = hash64_u64(hash, config->databases[i].id);
 	return hash;
 }
 
@@ -156,6 +158,19 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 		ret->volumes[i].paired =
 			volume->target || volume->back || config_volume_pair(config, i);
 		ret->volumes[i].id = volume->id;
+	}
+	for (uint8_t i = 0; i < config->n_databases; i++) {
+		const struct database_config *database = &config->databases[i];
+		const struct resource_config *r = &config->resources[database->resource];
+		const uint8_t *nodes = config->groups[r->group].nodes;
+		struct core_volume_config *volume = &ret->volumes[ret->n_volumes++];
+
+		*volume = (struct core_volume_config){.copies = node_bit(nodes[0]) |
+								node_bit(nodes[1]),
+						      .resource = database->resource,
+						      .database = true,
+						      .id = database->id};
+		memcpy(volume->name, r->name, sizeof volume->name);
 	}
 }
 

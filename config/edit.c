@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The list of nodes in a file that people have written: all else stays as it is, comments too. */
+/* The lists of nodes and groups in a file that people have written: all else stays as it is, comments too. */
 #include "config/internal.h"
 
 #include <ctype.h>
@@ -62,10 +62,12 @@ struct entry {
 };
 
 struct scan {
-	const char *name; /* of the node; NULL: the last one */
+	const char *list; /* "nodes" or "groups" */
+	const char *open; /* its bracket */
+	const char *name; /* of the entry; NULL: the last one */
 	const char *word; /* the newest one; "" behind its value */
 	int depth;
-	bool inside; /* the list of nodes */
+	bool inside; /* the list */
 	bool is_it;  /* the entry at hand */
 	bool whole;  /* the list has an end */
 	struct entry now, found;
@@ -73,8 +75,10 @@ struct scan {
 
 static void take_mark(struct scan *s, const char *at)
 {
-	if (*at == '(' && s->depth == 0)
-		s->inside = is_word(s->word, "nodes");
+	if (*at == '(' && s->depth == 0) {
+		s->inside = is_word(s->word, s->list);
+		s->open = at;
+	}
 	if (*at == '{' && s->depth == 1) {
 		s->now.begin = at;
 		s->is_it = !s->name;
@@ -85,10 +89,9 @@ static void take_mark(struct scan *s, const char *at)
 		s->found = (struct entry){s->now.begin, at + 1};
 }
 
-/* None also if the list is in a file that this one includes. */
-static struct entry find_node(const char *text, const char *name)
+static struct scan scan(const char *text, const char *list, const char *name)
 {
-	struct scan s = {.name = name, .word = ""};
+	struct scan s = {.list = list, .name = name, .word = ""};
 
 	for (const char *at = next_mark(text), *end; *at; at = next_mark(end)) {
 		end = behind_word(at);
@@ -107,6 +110,14 @@ static struct entry find_node(const char *text, const char *name)
 				break;
 		}
 	}
+	return s;
+}
+
+/* None also if the list is in a file that this one includes. */
+static struct entry find_node(const char *text, const char *name)
+{
+	struct scan s = scan(text, "nodes", name);
+
 	return s.whole ? s.found : (struct entry){0};
 }
 
@@ -137,4 +148,25 @@ char *config_remove_node(const char *text, const char *name)
 	if (!old.end || asprintf(&left, "{ name = \"%s\"; removed = true; }", name) < 0)
 		return NULL;
 	return put(text, old.begin, old.end, left);
+}
+
+char *config_add_group(const char *text, const char *entry)
+{
+	struct scan s = scan(text, "groups", NULL);
+	_cleanup_free_ char *managed = config_join("", text), *more = NULL;
+	const char *at;
+
+	if (!managed)
+		return NULL;
+	if (s.whole)
+		at = s.found.end ? s.found.end : s.open + 1;
+	else /* there is no list yet: before what agents write */
+		at = text + strlen(text) - strlen(managed);
+	if (asprintf(&more, "%s\n\t%s%s",
+		     !s.whole	   ? "\ngroups = ("
+		     : s.found.end ? ","
+				   : "",
+		     entry, s.whole ? "" : "\n);\n") < 0)
+		return NULL;
+	return put(text, at, at, more);
 }

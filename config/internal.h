@@ -105,6 +105,8 @@ bool config_check_circle(const struct config *config, enum config_section sectio
 			 struct config_report *report);
 /* Sorts the resources of each group, dependencies first, else in the order of the file. */
 void config_sort_resources(struct config *config, struct config_report *report);
+/* Of the resources, which have their order by now. */
+void config_find_databases(struct config *config, struct config_report *report);
 /* Without `detection_time` in the file. */
 uint64_t config_usual_detection_us(const struct config *config);
 /* Pure: fills what the file left unset from timing.detection_us. */

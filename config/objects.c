@@ -174,8 +174,13 @@ static const char *name_of(void *userdata, enum names_kind kind, uint16_t index)
 		[NAMED_RESOURCE] = CONFIG_RESOURCE, [NAMED_MONITOR] = CONFIG_MONITOR,
 		[NAMED_VOLUME] = CONFIG_VOLUME,
 	};
+	const struct config *config = userdata;
 
-	return config_object(userdata, sections[kind], index); /* begins with its name */
+	if (kind == NAMED_VOLUME && index >= config->n_volumes &&
+	    index < config_core_volumes(config))
+		return config->resources[config->databases[index - config->n_volumes].resource]
+			.name;
+	return config_object(config, sections[kind], index); /* begins with its name */
 }
 
 struct event_names names_of(const struct config *config)

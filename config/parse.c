@@ -4,6 +4,7 @@
  * the file are found, with their names; then their keys are read, which may name others.
  */
 #include "config/read.h"
+#include "include/resource.h"
 #include "util/parse.h"
 
 #include <assert.h>
@@ -321,6 +322,8 @@ static void read_object(struct parser *parser, const struct object *object)
 	if (object->section == CONFIG_MONITOR)
 		monitor->active_group = monitor->active_resource = monitor->resource = UINT16_MAX;
 	read_keys(parser, object);
+	if (object->section == CONFIG_RESOURCE && resource->type && resource->type->database)
+		resource->everywhere = true;
 	if (object->section == CONFIG_NODE && node->removed) {
 		node->witness = true;
 		node->votes = 0;
@@ -374,6 +377,8 @@ static unsigned int read_file(struct parser *parser, const config_setting_t *roo
 			config_order_mounts(parser->config, report);
 		if (parts[i].check == CHECK_GROUPS && report->errors == before)
 			config_sort_resources(parser->config, report);
+		if (parts[i].check == CHECK_GROUPS && report->errors == before)
+			config_find_databases(parser->config, report);
 		if (report->errors == before)
 			good |= parts[i].check;
 		if (parts[i].check != CHECK_GROUPS) /* monitors are about groups */

@@ -150,6 +150,8 @@ bool copies_paired(const struct core *c, uint16_t group);
 bool copies_is_volume(const struct core *c, uint16_t resource);
 /* Somebody has it, or may for all that is known. */
 bool copies_in_use(const struct core *c, unsigned int volume);
+/* An event about the volume arg[0] becomes that about a database, if it is one. Returns it. */
+struct event *copies_say(const struct core *c, struct event *e);
 /* Rule U11: this node may have known newer rows than it does now; until it has learned them. */
 void copies_forget(struct core *c);
 void copies_recall(struct core *c);

@@ -16,6 +16,26 @@ static const struct volume_actual *told_by(const struct core *c, unsigned int v,
 	return &c->peers[node].volumes[v];
 }
 
+/* Or may be. */
+static bool is_promoted_on(const struct core *c, uint16_t resource, unsigned int node)
+{
+	uint8_t state = c->peers[node].resources[resource].state;
+
+	return state != RESOURCE_OFFLINE && state != RESOURCE_STANDBY;
+}
+
+struct event *copies_say(const struct core *c, struct event *e)
+{
+	const struct core_volume_config *cfg = config_of(c, (unsigned int)e->arg[0]);
+
+	if (!cfg->database)
+		return e;
+	e->id += EVENT_DATABASE_ALONE - EVENT_VOLUME_COPY_LOST;
+	e->resource = cfg->resource;
+	e->group = c->cfg.resources[cfg->resource].group;
+	return e;
+}
+
 /* ---- who knows the newest row (rule U11) ---- */
 
 void copies_forget(struct core *c)
@@ -184,8 +204,7 @@ bool copies_lost(const struct core *c, uint16_t group, unsigned int node)
 		uint16_t resource = config_of(c, v)->resource;
 
 		if (resource != UINT16_MAX && c->cfg.resources[resource].group == group &&
-		    c->peers[node].resources[resource].state == RESOURCE_OFFLINE &&
-		    !is_complete(c, v, node))
+		    !is_promoted_on(c, resource, node) && !is_complete(c, v, node))
 			return true;
 	}
 	return false;
@@ -374,8 +393,7 @@ bool copies_in_use(const struct core *c, unsigned int v)
 	if (resource == UINT16_MAX)
 		return false;
 	node_mask_for_each (n, own(c)->installed.members) {
-		if (c->peers[n].resources[resource].state != RESOURCE_OFFLINE ||
-		    c->peers[n].volumes[v].with)
+		if (is_promoted_on(c, resource, n) || c->peers[n].volumes[v].with)
 			return true;
 	}
 	return false;
@@ -405,7 +423,7 @@ uint8_t copies_promote(struct core *c, const struct request *r)
 		.lost_s = r->value,
 		.force = !copy_is_whole(copy),
 	};
-	core_say(c, EVENT_VOLUME_OLD_COPY, r->target, r->object, r->id.number);
+	copies_say(c, core_say(c, EVENT_VOLUME_OLD_COPY, r->target, r->object, r->id.number));
 	intent_changed(c);
 	return ANSWER_NONE;
 }

@@ -264,9 +264,9 @@ static void say_waiting(struct core *c, unsigned int v)
 		return;
 	}
 	k->wait_said = true;
-	core_say_text(
-		core_say(c, EVENT_VOLUME_WAITS, c->self, v, ha_time_since(c->now, k->frozen_since)),
-		why_it_waits(c, v));
+	core_say_text(copies_say(c, core_say(c, EVENT_VOLUME_WAITS, c->self, v,
+					     ha_time_since(c->now, k->frozen_since))),
+		      why_it_waits(c, v));
 }
 
 /* The end of a wait, and which copies it was for. */
@@ -277,9 +277,10 @@ static void say_missing(struct core *c, unsigned int v)
 	uint64_t waited_us = k->report.frozen ? ha_time_since(c->now, k->frozen_since) : 0;
 
 	if (missing & ~k->missing)
-		core_say(c, EVENT_VOLUME_COPY_LOST, c->self, v, missing & ~k->missing, waited_us);
+		copies_say(c, core_say(c, EVENT_VOLUME_COPY_LOST, c->self, v, missing & ~k->missing,
+				       waited_us));
 	else if (k->missing && !missing)
-		core_say(c, EVENT_VOLUME_COMPLETE, c->self, v);
+		copies_say(c, core_say(c, EVENT_VOLUME_COMPLETE, c->self, v));
 	k->missing = missing;
 }
 
@@ -390,6 +391,23 @@ static unsigned int volume_of(const struct core *c, uint16_t resource)
 	return v;
 }
 
+/*
+ * The other copies that each write will wait for. Who has it promoted was to stop it, which may
+ * have failed (U10). A standby connects afterwards, and nothing is acknowledged before (U23).
+ */
+static node_mask who_takes_part(const struct core *c, unsigned int v)
+{
+	const struct copy_report *report = &c->copies[v].report;
+	node_mask members = own(c)->installed.members, complete = 0;
+	unsigned int n;
+
+	if (!config_of(c, v)->database)
+		return report->connected & members & ~report->promoted;
+	node_mask_for_each (n, members & c->volume_intents[v].current)
+		complete |= copy_is_whole(c->peers[n].volumes[v].copy) ? node_bit(n) : 0;
+	return complete;
+}
+
 bool volume_may_start(struct core *c, uint16_t index)
 {
 	unsigned int v = volume_of(c, index);
@@ -405,12 +423,11 @@ bool volume_may_start(struct core *c, uint16_t index)
 	if (!copy_is_whole(k->report.copy) && !row->force)
 		return false; /* it is being overwritten: another node is given the group (U5) */
 	if (k->solo == SOLO_NOT) {
-		/* who has it promoted was to stop it, which may have failed (U10) */
-		missing = config_of(c, v)->copies & ~node_bit(c->self) &
-			  ~(k->report.connected & members & ~k->report.promoted);
+		missing = config_of(c, v)->copies & ~node_bit(c->self) & ~who_takes_part(c, v);
 		if (!missing && copy_is_whole(k->report.copy)) /* nobody has it (G3) */
 			return true;
-		k->waits = (missing & members & (row->current | k->report.promoted)) &&
+		k->waits = !config_of(c, v)->database &&
+			   (missing & members & (row->current | k->report.promoted)) &&
 			   !ha_time_reached(wait_until(c, v), c->now);
 		if (k->waits)
 			return false;

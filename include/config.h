@@ -211,6 +211,13 @@ struct volume_config {
 	char *notes, *back, *from, *to; /* of clients; a snapshot to come; include/copies.h */
 };
 
+/* A resource with copies of its own (docs/postgres.md). To the core it is one more volume. */
+struct database_config {
+	uint16_t resource;
+	uint32_t id;	     /* as that of a volume, and never the same */
+	uint64_t timeout_us; /* for which commits wait for a standby that hangs */
+};
+
 #define ETCD_MEMBERS_MAX 8
 #define ETCD_URL_SIZE	 128
 
@@ -330,8 +337,9 @@ struct config {
 	struct storage_config storage;
 	struct own_site_config site;
 	struct managed_config managed;
-	uint8_t n_volumes, n_sites, n_pairs, n_accounts;
+	uint8_t n_volumes, n_databases, n_sites, n_pairs, n_accounts;
 	struct volume_config volumes[VOLUMES_MAX];
+	struct database_config databases[VOLUMES_MAX]; /* together at most as many */
 	struct site_config sites[SITES_MAX];
 	struct pair_config pairs[VOLUMES_MAX];
 	struct account_config accounts[ACCOUNTS_MAX];
@@ -347,6 +355,18 @@ struct config {
 	/* Line of each key of `cluster`, in the order of the key table; 0: not set. */
 	unsigned int key_line[CONFIG_CLUSTER_KEYS_MAX];
 };
+
+/* The core counts databases behind the volumes. */
+static inline uint8_t config_database_volume(const struct config *config,
+					     const struct database_config *database)
+{
+	return (uint8_t)(config->n_volumes + (database - config->databases));
+}
+
+static inline uint8_t config_core_volumes(const struct config *config)
+{
+	return (uint8_t)(config->n_volumes + config->n_databases);
+}
 
 struct config_problem {
 	bool warning;	   /* accepted, but said */
@@ -545,6 +565,8 @@ struct event_names names_of(const struct config *config);
 char *config_add_node(const char *text, const char *name, const char *entry);
 /* With no more than the name and the number of that node. Likewise; NULL: it is not found. */
 char *config_remove_node(const char *text, const char *name);
+/* With `entry` behind its other groups. The caller's; NULL: no memory. */
+char *config_add_group(const char *text, const char *entry);
 
 /* ---- printing, in the file's own syntax ---- */
 

@@ -123,6 +123,7 @@ struct core_volume_config {
 	node_mask copies;  /* nodes that have one */
 	uint16_t resource; /* that promotes it; UINT16_MAX: none does */
 	bool paired;	   /* with one of another site, which may have it in use instead (Y5) */
+	bool database;	   /* its copies connect only when one is promoted (rule U23) */
 	uint32_t id;	   /* never that of another one */
 };
 

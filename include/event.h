@@ -222,6 +222,13 @@ enum event_id {
 	EVENT_ETCD_BACK = 797,
 	EVENT_ETCD_ENDED = 798,	  /* the process that asks it; another one is started */
 	EVENT_SITE_BY_WORD = 799, /* this site stays active without etcd */
+	/* 85x: databases, by their resource; the first four as those of volumes */
+	EVENT_DATABASE_ALONE = 850,
+	EVENT_DATABASE_COMPLETE = 851,
+	EVENT_DATABASE_CHOSEN = 852,
+	EVENT_DATABASE_WAITS = 853,
+	EVENT_DATABASE_PROBLEM = 860,
+	EVENT_DATABASE_WORKS = 861,
 };
 
 /* First argument of EVENT_FENCE_ON. */

@@ -112,6 +112,10 @@ struct resource_type {
 	 * `role`. NULL: it is the same on all (rule G42). */
 	bool (*promotes)(const struct resource_config *resource);
 
+	/* It keeps a copy of its data on each of the two nodes of its group, and runs on both: all
+	 * but `resource`. NULL: it is no database. */
+	struct database_config (*database)(const struct resource_config *resource);
+
 	/* ---- work: none of it waits ---- */
 	/* What is kept for all of its type. NULL: nothing is. */
 	int (*begin)(struct resources *resources, void **ret_state);

@@ -296,6 +296,19 @@ FIELD(volume, JSON, pair, .column = "SITE")
 FIELD(volume, TEXT, notes)
 END
 
+OBJECT(database)
+FIELD(database, TEXT, name, .column = "NAME")
+FIELD(database, STATE, status, .column = "STATUS", .words = "Normal|Caution|Error|Offline|Unknown",
+      METRIC("database_status", "State of a PostgreSQL and its standby."))
+FIELD(database, TEXT, current, .column = "PRIMARY", .none = "None")
+FIELD(database, TEXT, group)
+FIELD(database, JSON, copies, .column = "COPIES")
+FIELD(database, NUMBER, behind_bytes, .column = "LAG_BYTES", .none = "-", .rare = true,
+      METRIC("database_lag_bytes", "How much of the log the standby lacks, as this node knows it."))
+FIELD(database, FLAG, created)
+FIELD(database, TEXT, message)
+END
+
 OBJECT(pair)
 FIELD(pair, TEXT, uuid)
 FIELD(pair, TEXT, site)

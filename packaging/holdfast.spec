@@ -17,7 +17,7 @@ URL:            https://holdfast.invalid/
 BuildRequires:  gcc make clang llvm pkgconfig pam-devel (sg3_utils-devel or libsgutils-devel)
 BuildRequires:  pkgconfig(libsystemd) pkgconfig(libnl-3.0) pkgconfig(libconfig) pkgconfig(jansson) pkgconfig(expat) pkgconfig(gnutls)
 BuildRequires:  pkgconfig(nettle) pkgconfig(libbpf) pkgconfig(libfreeipmi) pkgconfig(libmodbus) pkgconfig(libmicrohttpd) pkgconfig(mount)
-BuildRequires:  pkgconfig(blkid) pkgconfig(libcurl)
+BuildRequires:  pkgconfig(blkid) pkgconfig(libcurl) pkgconfig(libpq)
 Recommends:     python3
 Requires:       systemd
 
@@ -92,6 +92,7 @@ systemd-sysusers holdfast-rest.conf || :
 %dir %{libexec}
 %{libexec}/holdfast-channel
 %{libexec}/holdfast-connections
+%{libexec}/holdfast-postgres
 %{libexec}/holdfast-[!c]*
 %{_prefix}/share/holdfast/import
 %{libexec}/remove-node

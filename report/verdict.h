@@ -125,6 +125,7 @@ struct verdict_volume {
 	node_mask copies; /* nodes that have one */
 	uint16_t group;	  /* that starts it; UINT16_MAX: none does */
 	bool deleted;
+	bool database;			/* no volume, but judged alike (docs/postgres.md) */
 	uint64_t old_us;		/* since a copy was lost; 0: never, or nobody knows */
 	uint64_t left_us;		/* of what is copied now; 0: this node does not know */
 	const char *trouble[NODES_MAX]; /* why a copy does not work; NULL: it does */
@@ -196,6 +197,10 @@ char *verdict_block(enum group_block block, const char *other, char text[VERDICT
 /* Why this node cannot use the quorum disk; NULL: it can, or there is none. */
 const char *verdict_why_no_disk(const struct verdict_facts *facts);
 
+/* "volume" or "database". */
+const char *verdict_noun(const struct verdict_volume *volume);
+/* Nobody has said yet which node has its data. */
+bool verdict_is_new_database(const struct verdict_volume *volume);
 /* The state of one copy: "complete", "copying", "old", ... */
 const char *verdict_copy(const struct verdict_facts *facts, const struct verdict_volume *volume,
 			 uint8_t node);

@@ -9,6 +9,17 @@
 
 #define FULL_PERCENT 90
 
+const char *verdict_noun(const struct verdict_volume *volume)
+{
+	return volume->database ? "database" : "volume";
+}
+
+/* The first word of its commands. */
+static const char *command(const struct verdict_volume *volume)
+{
+	return volume->database ? "postgres" : "volume";
+}
+
 /* ---- one copy ---- */
 
 const char *verdict_copy(const struct verdict_facts *f, const struct verdict_volume *volume,
@@ -82,11 +93,11 @@ static void add_copy(const struct verdict_facts *f, const struct verdict_volume 
 	if (strcmp(word, "complete") == 0 || !f->nodes[node].member)
 		return; /* who is away is told of elsewhere */
 	describe(volume, node, word, how);
-	verdict_worse(
-		v, VERDICT_UNPROTECTED,
-		"volume %s has only one complete copy: the copy on %s cannot be used (%s)%s%s",
-		volume->name, name, how, volume->trouble[node] ? ": " : "",
-		volume->trouble[node] ? volume->trouble[node] : "");
+	verdict_worse(v, VERDICT_UNPROTECTED,
+		      "%s %s has only one complete copy: the copy on %s cannot be used (%s)%s%s",
+		      verdict_noun(volume), volume->name, name, how,
+		      volume->trouble[node] ? ": " : "",
+		      volume->trouble[node] ? volume->trouble[node] : "");
 }
 
 /* A copy that is there and cannot be used, with the newest data or, if nobody knows, any. */
@@ -98,12 +109,12 @@ static void add_broken(const struct verdict_facts *f, const struct verdict_volum
 
 	if (other != NODE_NONE)
 		(void)snprintf(way_out, sizeof way_out,
-			       ". If they are lost for good: holdfast volume promote %s %s "
+			       ". If they are lost for good: holdfast %s promote %s %s "
 			       "--accept-data-loss",
-			       volume->name, f->nodes[other].name);
-	verdict_worse(v, VERDICT_DOWN,
-		      "volume %s: the newest data are on %s and cannot be used%s%s%s", volume->name,
-		      f->nodes[node].name, trouble ? ": " : "", trouble ? trouble : "", way_out);
+			       command(volume), volume->name, f->nodes[other].name);
+	verdict_worse(v, VERDICT_DOWN, "%s %s: the newest data are on %s and cannot be used%s%s%s",
+		      verdict_noun(volume), volume->name, f->nodes[node].name, trouble ? ": " : "",
+		      trouble ? trouble : "", way_out);
 }
 
 /* Rule U5: who is left has old data, and a person may have to decide. */
@@ -115,15 +126,16 @@ static void add_old(const struct verdict_facts *f, const struct verdict_volume *
 
 	(void)verdict_names(f, newest, names);
 	verdict_worse(v, VERDICT_DOWN,
-		      "volume %s: the copy on %s %s%s%s, %s %s newer data. Start %s, or, if it is "
-		      "lost for good: holdfast volume promote %s %s --accept-data-loss",
-		      volume->name, f->nodes[node].name,
+		      "%s %s: the copy on %s %s%s%s, %s %s newer data. Start %s, or, if it is "
+		      "lost for good: holdfast %s promote %s %s --accept-data-loss",
+		      verdict_noun(volume), volume->name, f->nodes[node].name,
 		      half	      ? "is half written"
 		      : volume->doubt ? "may be old"
 				      : "is old",
 		      volume->old_us ? " for " : "",
 		      volume->old_us ? format_time_span(since, volume->old_us) : "", names,
-		      volume->doubt ? "may have" : "has", names, volume->name, f->nodes[node].name);
+		      volume->doubt ? "may have" : "has", names, command(volume), volume->name,
+		      f->nodes[node].name);
 }
 
 static void add_blocked(const struct verdict_facts *f, const struct verdict_volume *volume,
@@ -138,12 +150,15 @@ static void add_blocked(const struct verdict_facts *f, const struct verdict_volu
 	if (!newest || volume->doubt)
 		newest = volume->copies & ~there;
 	if (!newest && volume->doubt) {
-		verdict_worse(v, VERDICT_DOWN,
-			      "volume %s: no node remembers which copy is the newest. It is used "
-			      "again when its copies have been compared, which they do by "
-			      "themselves. To use one as it is: holdfast volume promote %s NODE "
-			      "--accept-data-loss",
-			      volume->name, volume->name);
+		verdict_worse(
+			v, VERDICT_DOWN,
+			"%s %s: no node remembers which copy is the newest. It is used "
+			"again when its copies %s. To use one as it is: holdfast %s promote %s NODE "
+			"--accept-data-loss",
+			verdict_noun(volume), volume->name,
+			volume->database ? "turn out to be the same"
+					 : "have been compared, which they do by themselves",
+			command(volume), volume->name);
 		return;
 	}
 	broken = node_mask_first(newest & there);
@@ -205,7 +220,18 @@ static bool is_being_made(const struct verdict_volume *volume)
 	node_mask_for_each (n, volume->copies)
 		if (volume->trouble[n])
 			return false;
-	return volume->fresh && !volume->complete && !volume->deleted;
+	return volume->fresh && !volume->complete && !volume->deleted && !volume->database;
+}
+
+bool verdict_is_new_database(const struct verdict_volume *volume)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, volume->copies)
+		if (volume->on[n].copy == COPY_WHOLE)
+			return false;
+	return volume->database && volume->intent.by == NODE_NONE && !volume->intent.word &&
+	       !volume->intent.request.number;
 }
 
 bool verdict_waits_for_volume(const struct verdict_facts *f, const struct verdict_group *g)
@@ -229,6 +255,21 @@ static void add_being_made(const struct verdict_facts *f, const struct verdict_v
 		      away ? verdict_names(f, away, names) : "");
 }
 
+/* False: all is said. The servers of a group that is stopped tell nothing. */
+static bool add_database(const struct verdict_volume *volume, const struct verdict_group *g,
+			 struct verdict *v)
+{
+	if (!g || !g->wanted)
+		return false;
+	if (!verdict_is_new_database(volume))
+		return true;
+	verdict_worse(v, VERDICT_DOWN,
+		      "database %s has no data yet. On the node whose data it is to have: holdfast "
+		      "postgres create %s",
+		      volume->name, volume->name);
+	return false;
+}
+
 void verdict_check_volume(const struct verdict_facts *f, const struct verdict_volume *volume,
 			  struct verdict *v)
 {
@@ -248,9 +289,9 @@ void verdict_check_volume(const struct verdict_facts *f, const struct verdict_vo
 			      volume->name, volume->back);
 	if (volume->frozen)
 		verdict_worse(v, VERDICT_DOWN,
-			      "writes to volume %s wait: its other copy was lost a moment ago, and "
+			      "writes to %s %s wait: its other copy was lost a moment ago, and "
 			      "the cluster has not agreed yet to continue without it",
-			      volume->name);
+			      verdict_noun(volume), volume->name);
 	if (split) {
 		verdict_worse(
 			v, VERDICT_UNPROTECTED,
@@ -260,6 +301,8 @@ void verdict_check_volume(const struct verdict_facts *f, const struct verdict_vo
 			volume->name, verdict_names(f, split, names), volume->name);
 		return;
 	}
+	if (volume->database && !add_database(volume, g, v))
+		return;
 	if (g && verdict_waits_for_volume(f, g)) {
 		add_being_made(f, volume, v);
 		return;

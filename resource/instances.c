@@ -56,6 +56,8 @@ static void begin(struct resources *r, uint16_t index, enum instance_step step)
 	order.context.stop = order.stop = step == INSTANCE_STOP || step == INSTANCE_DEMOTE;
 	order.context.cause = s->instance.order ? s->cause : (uint8_t)CAUSE_START;
 	order.context.urgent = s->instance.order && s->urgent;
+	order.context.alone = step == INSTANCE_PROMOTE && s->alone;
+	order.context.force = step == INSTANCE_PROMOTE && s->force;
 	/* of a promotion that no successor knows of, nobody would be told */
 	if (write_mark(r, index) < 0 && step == INSTANCE_PROMOTE)
 		instances_done(r, index, RESOURCE_RESULT_FAILED,
@@ -169,6 +171,8 @@ void instances_action(struct resources *r, const struct core_action *action)
 		s->operation = action->resource.operation;
 		s->cause = action->resource.cause;
 		s->urgent = action->resource.urgent;
+		s->alone = action->resource.alone;
+		s->force = action->resource.force;
 		s->text[0] = '\0';
 		instance_order(&s->instance, action->type == CORE_ACTION_RESOURCE_START
 						     ? INSTANCE_PROMOTE

@@ -29,7 +29,7 @@ struct service {
 	struct instance instance;
 	uint32_t operation; /* of the core's order */
 	uint8_t cause;	    /* of that, */
-	bool urgent;
+	bool urgent, alone, force;
 	uint8_t mark;		    /* as it was written down */
 	bool told, up;		    /* what the core was told, if it was told anything */
 	char text[EVENT_TEXT_SIZE]; /* what there is to say of the last step, */

@@ -2,6 +2,6 @@
 #include "resource/types.h"
 
 const struct resource_type *const resource_types[] = {
-	&resource_fip,	&resource_exec,	  &resource_systemd,	 &resource_ocf,
-	&resource_disk, &resource_volume, &resource_connections, NULL,
+	&resource_fip,	  &resource_exec,	 &resource_systemd,  &resource_ocf, &resource_disk,
+	&resource_volume, &resource_connections, &resource_postgres, NULL,
 };

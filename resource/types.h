@@ -8,7 +8,7 @@
 
 /* Each in a file of its name; types.c has the table. */
 extern const struct resource_type resource_fip, resource_exec, resource_systemd, resource_ocf,
-	resource_disk, resource_volume, resource_connections;
+	resource_disk, resource_volume, resource_connections, resource_postgres;
 
 const struct resource_host *resources_host(const struct resources *resources);
 

@@ -278,6 +278,7 @@ static const struct section of_status[] = {
 	{objects, fields_of_volume, "volumes", "volume"},
 	{copies, fields_of_copy, NULL, NULL},
 	{pairs, fields_of_pair, NULL, NULL},
+	{objects, fields_of_database, "databases", "database"},
 	{objects, fields_of_arbiter, "arbiters", "address"},
 	{member, fields_of_quorum_disk, "quorum_disk", NULL},
 	{objects, fields_of_fencing, "fencing", "server"},

@@ -9,7 +9,7 @@ cmocka: libraries
 	$(Q)pkg-config --exists cmocka || packaging/install-deps check
 UNIT_TESTS := $(patsubst tests/unit/%.c,$(B)/test/%,$(wildcard tests/unit/test_*.c))
 $(B)/test/test_%: $(B)/obj/tests/unit/test_%.o $(TEST_LIBS)
-	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS) $(CURL_LIBS))
+	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS) $(CURL_LIBS) $(PQ_LIBS))
 check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(needs) check
 	$(Q)BUILD=$(B) JOBS=$(or $(JOBS),6) tests/unit/run $(UNIT_TESTS)
@@ -27,7 +27,7 @@ check-model: ## exhaust the Promela model with spin, and its mutants
 FUZZ_TARGETS := $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
 FUZZ_REPLAY  := $(FUZZ_TARGETS:%=$(B)/test/replay_%)
 $(B)/test/replay_%: $(B)/obj/tests/fuzz/fuzz_%.o $(B)/obj/tests/fuzz/replay.o $(TEST_LIBS)
-	$(call link,$(EXPAT_LIBS) $(REST_LIBS))
+	$(call link,$(EXPAT_LIBS) $(REST_LIBS) $(PQ_LIBS))
 check-fuzz: $(FUZZ_REPLAY) ## replay the fuzz corpora, and fuzz each target for a few seconds
 	$(needs) check
 	$(Q)BUILD=$(B) tests/fuzz/run replay $(FUZZ_REPLAY)
@@ -86,6 +86,12 @@ told: $(PROGRAMS) ## explain and the list of failovers beside a client, in fault
 foretold: $(PROGRAMS) ## simulate beside the order given a moment later, from states by chance: make foretold [ORDERS=300] [SEED=1]
 	$(needs) check
 	$(Q)BUILD=$(B) ORDERS=$(or $(ORDERS),300) SEED=$(SEED) tests/e2e/run orders-foretold
+soak-postgres: $(PROGRAMS) ## a PostgreSQL pair in faults by chance, with clients that count rows: make soak-postgres [FAULTS=200] [SEED=1]
+	$(needs) check databases
+	$(Q)BUILD=$(B) FAULTS=$(or $(FAULTS),200) SEED=$(SEED) tests/e2e/run --one postgres-faults
+bench-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair beside Patroni: a lost primary, a planned switch: make bench-postgres [REPS=5]
+	$(needs) check databases patroni tools
+	$(Q)BUILD=$(B) REPS=$(or $(REPS),5) tests/bench/postgres
 soak: $(PROGRAMS) ## endurance of real agents: make soak [MINUTES=10] [FLAPS=200]
 	$(needs) check
 	$(Q)BUILD=$(B) MINUTES=$(MINUTES) FLAPS=$(FLAPS) tests/e2e/soak
@@ -140,6 +146,7 @@ check-vm: deb rpm ## the packages under systemd; virtual machines, which fail in
 	$(Q)BUILD=$(B) tests/lab/check-vm
 	$(Q)BUILD=$(B) tests/lab/check-setup
 	$(Q)BUILD=$(B) tests/lab/check-sites there_and_back
+	$(Q)BUILD=$(B) tests/lab/check-postgres
 check-setup: deb ## from fresh virtual machines to a cluster that grows, changes and shrinks while a client is served (root, 4 min)
 	$(Q)BUILD=$(B) tests/lab/check-setup
 check-sites: deb ## two sites of two virtual machines each, and a volume that DRBD copies between them; also when one is lost (root, 8 min)
@@ -169,5 +176,5 @@ check: ##! every test, in about 25 minutes; one part: make check-unit, ...
 	$(Q)BUILD=$(B) tests/check
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
-.PHONY: check-fresh cmocka quick lab check-vm check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
+.PHONY: soak-postgres bench-postgres check-fresh cmocka quick lab check-vm check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
 .SECONDARY:

@@ -14,6 +14,7 @@ static const struct {
 } tools[] = {
 	{"check", check_main},	     {"diff", diff_main},     {"install", install_main},
 	{"simulate", simulate_main}, {"remove", remove_main}, {"storage", storage_main},
+	{"group", group_main},
 };
 
 int main(int argc, char **argv)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* For commands that change the text of a configuration: `node remove`, `volume create`. */
+/* For commands that change the text of a configuration: `node remove`, `volume create`,
+ * `postgres create`. */
 #include "include/copies.h"
 #include "tools/tools.h"
 
@@ -137,6 +138,19 @@ static char *set_storage(const char *text, const char *place, char why[WHY_SIZE]
 	return TAKE_PTR(next);
 }
 
+/* ---- one more group ---- */
+
+static char *add_group(const char *text, const char *group, char why[WHY_SIZE])
+{
+	_cleanup_free_ char *next = need(config_add_group(text, group));
+	struct config *to = NULL;
+
+	if (load(next, &to, why) < 0)
+		return NULL;
+	(void)config_free(to);
+	return TAKE_PTR(next);
+}
+
 /* ---- the command line ---- */
 
 static int change(int argc, const char *key, const char *error,
@@ -167,4 +181,9 @@ int remove_main(int argc, char **)
 int storage_main(int argc, char **)
 {
 	return change(argc, "storage", "NotChanged", set_storage);
+}
+
+int group_main(int argc, char **)
+{
+	return change(argc, "group", "NotChanged", add_group);
 }

@@ -32,6 +32,8 @@ int remove_main(int argc, char **argv);
 /* storage: {"text": TEXT, "storage": "GROUP" or "GROUP/POOL"}: with these for volumes; "": TEXT has
  * them, or cannot have volumes. */
 int storage_main(int argc, char **argv);
+/* group: {"text": TEXT, "group": ENTRY}: with one more group. */
+int group_main(int argc, char **argv);
 /* install FILE [CONFIG]: a checked file takes the place of CONFIG where no agent runs. */
 int install_main(int argc, char **argv);
 

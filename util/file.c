@@ -47,7 +47,8 @@ int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n, mode
 
 	if (fd < 0 || fstat(fd, &st) < 0)
 		return -errno;
-	*ret_mode = st.st_mode;
+	if (ret_mode)
+		*ret_mode = st.st_mode;
 	return S_ISDIR(st.st_mode) ? -EISDIR : file_read_all(fd, max, ret_text, ret_n);
 }
 

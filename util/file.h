@@ -17,7 +17,7 @@ _must_check_ ssize_t file_read(int fd, char *data, size_t size);
  */
 _must_check_ int file_read_all(int fd, size_t max, char **ret_text, size_t *ret_n);
 /* As file_read_all(), by a name. -EISDIR. Of a FIFO it takes what is there, and does not wait for
- * more. */
+ * more. `ret_mode` may be NULL. */
 _must_check_ int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n,
 			   mode_t *ret_mode);
 /* -errno: an unknown part of it was written. */

@@ -13,6 +13,7 @@
 #include "agent/machine/kernel.h"
 #include "agent/machine/obstacle.h"
 #include "agent/peers/arbiter.h"
+#include "agent/peers/databases.h"
 #include "agent/peers/disk_link.h"
 #include "agent/peers/reach.h"
 #include "agent/peers/etcd.h"
@@ -61,6 +62,7 @@ struct api {
 	struct site_process *sites;
 	struct etcd_link *etcd;
 	struct volumes *volumes;
+	struct databases *databases;
 	struct notify *notify;
 	struct store *store;
 	const struct kernel_path *kernel;

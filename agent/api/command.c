@@ -80,6 +80,7 @@ enum command_object command_object(const struct command *command)
 /* "group web", "the cluster" */
 static void name_object(const struct config *config, struct command *c)
 {
+	const struct event_names names = names_of(config);
 	const char *kind = "the cluster", *which = "";
 
 	switch (command_object(c)) {
@@ -96,8 +97,8 @@ static void name_object(const struct config *config, struct command *c)
 		which = config->monitors[c->object].name;
 		break;
 	case COMMAND_VOLUME:
-		kind = "volume ";
-		which = config->volumes[c->object].name;
+		kind = c->object < config->n_volumes ? "volume " : "database ";
+		which = event_name(&names, NAMED_VOLUME, c->object);
 		break;
 	case COMMAND_SERVER:
 		kind = "node ";
@@ -168,8 +169,8 @@ static const struct {
 			     "unreachable and not confirmed off. Find it with 'holdfast fence "
 			     "status', then run 'holdfast fence off NODE'",
 			     NULL},
-	[ANSWER_OLD_COPY] = {": the copy of its volume on node ",
-			     " is not complete. Check: holdfast volume list"},
+	[ANSWER_OLD_COPY] = {": the copy of its data on node ",
+			     " is not complete. Check: holdfast status"},
 	[ANSWER_TARGET_UP] = {" is reachable, so it is not off", NULL},
 };
 
@@ -317,7 +318,7 @@ void command_refuse(const struct api *api, struct ctl_call *call, struct command
 	if (code == ANSWER_ELSEWHERE && command_object(c) == COMMAND_VOLUME) {
 		ctl_refuse(call, answer_code_to_string(code),
 			   "%s is still in use on another node, or did not stop there. Stop its "
-			   "group first, or switch that node off: holdfast volume list",
+			   "group first, or switch that node off. Check: holdfast status",
 			   c->name);
 		return;
 	}

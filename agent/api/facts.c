@@ -207,6 +207,25 @@ static void collect_monitor(struct api *api, uint16_t m)
 	}
 }
 
+/* What the core and the nodes say of volume `i`, which may be a database. */
+static void collect_copies(struct api *api, uint8_t i, uint32_t id,
+			   const uint8_t nodes[static VOLUME_COPIES])
+{
+	struct verdict_volume *fact = &api->facts->volumes[i];
+	uint64_t now_s = clock_wall_us() / USEC_PER_SEC;
+
+	core_volume_info(api->host->core, i, (struct core_volume_info *)fact);
+	if (fact->intent.lost_s && fact->intent.lost_s < now_s)
+		fact->old_us = (now_s - fact->intent.lost_s) * USEC_PER_SEC;
+	for (uint8_t k = 0; k < VOLUME_COPIES; k++)
+		fact->copies |= node_bit(nodes[k]);
+	for (size_t k = 0; k < VOLUMES_MAX * VOLUME_COPIES; k++)
+		if (api->troubles[k].id == id)
+			fact->trouble[api->troubles[k].node] = api->troubles[k].text;
+	if (fact->group != UINT16_MAX)
+		api->facts->groups[fact->group].allowed &= fact->copies;
+}
+
 static void collect_volume(struct api *api, uint8_t i)
 {
 	const struct config *config = api->host->config;
@@ -214,7 +233,6 @@ static void collect_volume(struct api *api, uint8_t i)
 	const struct volume_report *report = volumes_report(api->volumes, volume->id);
 	uint16_t resource = config_volume_resource(config, i);
 	struct verdict_volume *fact = &api->facts->volumes[i];
-	uint64_t now_s = clock_wall_us() / USEC_PER_SEC;
 
 	*fact = (struct verdict_volume){
 		.group = resource == UINT16_MAX ? UINT16_MAX : config->resources[resource].group,
@@ -223,18 +241,20 @@ static void collect_volume(struct api *api, uint8_t i)
 										   : NULL,
 		.left_us = report && report->percent < 100 ? report->left_us : 0,
 	};
-	core_volume_info(api->host->core, i, (struct core_volume_info *)fact);
 	(void)snprintf(fact->name, sizeof fact->name, "%s", volume->name);
-	if (fact->intent.lost_s && fact->intent.lost_s < now_s)
-		fact->old_us = (now_s - fact->intent.lost_s) * USEC_PER_SEC;
-	for (uint8_t k = 0; k < volume->n_nodes; k++)
-		fact->copies |= node_bit(volume->nodes[k]);
-	for (size_t k = 0; k < VOLUMES_MAX * VOLUME_COPIES; k++)
-		if (api->troubles[k].id == volume->id)
-			fact->trouble[api->troubles[k].node] = api->troubles[k].text;
-	if (fact->group != UINT16_MAX)
-		api->facts->groups[fact->group].allowed &= fact->copies;
+	collect_copies(api, i, volume->id, volume->nodes);
 	pair_facts(api, fact, volume->id);
+}
+
+static void collect_database(struct api *api, const struct database_config *database)
+{
+	const struct config *config = api->host->config;
+	const struct resource_config *r = &config->resources[database->resource];
+	uint8_t i = config_database_volume(config, database);
+
+	api->facts->volumes[i] = (struct verdict_volume){.group = r->group, .database = true};
+	memcpy(api->facts->volumes[i].name, r->name, NAME_SIZE);
+	collect_copies(api, i, database->id, config->groups[r->group].nodes);
 }
 
 /* All thin volumes are in the same pool. */
@@ -359,7 +379,7 @@ void facts_collect(struct api *api, ha_time now)
 	facts->n_nodes = api->host->config->n_nodes;
 	facts->n_groups = api->host->config->n_groups;
 	facts->n_monitors = api->host->config->n_monitors;
-	facts->n_volumes = api->host->config->n_volumes;
+	facts->n_volumes = config_core_volumes(api->host->config);
 	collect_cluster(api, now);
 	collect_elsewhere(api, now);
 	collect_arbiters(api);
@@ -376,8 +396,10 @@ void facts_collect(struct api *api, ha_time now)
 	collect_resources(api);
 	for (uint16_t m = 0; m < facts->n_monitors; m++)
 		collect_monitor(api, m);
-	for (uint8_t i = 0; i < facts->n_volumes; i++)
+	for (uint8_t i = 0; i < api->host->config->n_volumes; i++)
 		collect_volume(api, i);
+	for (uint8_t i = 0; i < api->host->config->n_databases; i++)
+		collect_database(api, &api->host->config->databases[i]);
 }
 
 void facts_tell_manager(struct api *api)

@@ -40,6 +40,10 @@ void ctl_reply_checked(struct ctl_call *call, json_t *parameters);
 /* Keeps what a verdict of this node's monitors said. */
 void monitors_heard(struct api *api, const struct event *event, uint64_t wall_us);
 /* Keeps why copies do not work. */
+json_t *status_database(struct api *api, size_t index, ha_time now);
+/* Of a volume or database, in the order of its nodes. */
+json_t *status_copies(const struct api *api, const uint8_t nodes[static VOLUME_COPIES],
+		      const struct verdict_volume *fact);
 void volumes_heard(struct api *api, const struct event *event);
 /* At the coordinator: removes volumes for good that were deleted long ago. */
 void volumes_keep(struct api *api, ha_time now);

@@ -198,7 +198,8 @@ static json_t *head_json(struct api *api)
 static size_t count_rows(const struct config *config, unsigned int list)
 {
 	const size_t n[] = {config_count_nodes(config), config->n_groups,     config->n_resources,
-			    config->n_monitors,		config->n_exclusions, config->n_volumes};
+			    config->n_monitors,		config->n_exclusions, config->n_volumes,
+			    config->n_databases};
 
 	return n[list];
 }
@@ -208,7 +209,8 @@ static const struct {
 	json_t *(*row)(struct api *api, size_t i, ha_time now);
 } lists[] = {{"servers", status_server},       {"groups", status_group},
 	     {"resources", status_resource},   {"monitors", status_monitor},
-	     {"exclusions", status_exclusion}, {"volumes", status_volume}};
+	     {"exclusions", status_exclusion}, {"volumes", status_volume},
+	     {"databases", status_database}};
 #define LISTS (sizeof lists / sizeof *lists)
 
 struct status_answer {

@@ -13,22 +13,33 @@
 
 static bool is_there(const struct config *config, uint32_t id)
 {
-	for (uint8_t i = 0; i < config->n_volumes; i++)
-		if (config->volumes[i].id == id)
+	for (uint8_t i = 0; i < config->n_databases; i++)
+		if (config->databases[i].id == id)
 			return true;
-	return false;
+	return config_volume_by_id(config, id) >= 0;
+}
+
+/* Of the volume or database whose copy has a problem, or has it no more; 0: another event. */
+static uint32_t id_of(const struct config *config, const struct event *event)
+{
+	if (event->id == EVENT_VOLUME_PROBLEM || event->id == EVENT_VOLUME_WORKS)
+		return event->arg[0] < config->n_volumes ? config->volumes[event->arg[0]].id : 0;
+	if (event->id != EVENT_DATABASE_PROBLEM && event->id != EVENT_DATABASE_WORKS)
+		return 0;
+	for (uint8_t i = 0; i < config->n_databases; i++)
+		if (config->databases[i].resource == event->resource)
+			return config->databases[i].id;
+	return 0;
 }
 
 void volumes_heard(struct api *api, const struct event *event)
 {
 	const struct config *config = api->host->config;
 	struct volume_trouble *free = NULL;
-	uint32_t id;
+	uint32_t id = id_of(config, event);
 
-	if ((event->id != EVENT_VOLUME_PROBLEM && event->id != EVENT_VOLUME_WORKS) ||
-	    event->arg[0] >= config->n_volumes || event->node >= NODES_MAX)
+	if (!id || event->node >= NODES_MAX)
 		return;
-	id = config->volumes[event->arg[0]].id;
 	for (size_t i = 0; i < sizeof api->troubles / sizeof *api->troubles; i++) {
 		struct volume_trouble *trouble = &api->troubles[i];
 		bool same = trouble->id == id && trouble->node == event->node;
@@ -41,7 +52,7 @@ void volumes_heard(struct api *api, const struct event *event)
 	if (!free)
 		return;
 	*free = (struct volume_trouble){.node = event->node};
-	if (event->id == EVENT_VOLUME_WORKS)
+	if (event->id == EVENT_VOLUME_WORKS || event->id == EVENT_DATABASE_WORKS)
 		return;
 	free->id = id;
 	memcpy(free->text, event->text, sizeof free->text);
@@ -49,13 +60,13 @@ void volumes_heard(struct api *api, const struct event *event)
 
 /* ---- one volume ---- */
 
-static json_t *copies_json(const struct api *api, const struct volume_config *volume,
-			   const struct verdict_volume *fact)
+json_t *status_copies(const struct api *api, const uint8_t nodes[static VOLUME_COPIES],
+		      const struct verdict_volume *fact)
 {
 	json_t *copies = json_array();
 
-	for (uint8_t i = 0; i < volume->n_nodes; i++) {
-		uint8_t node = volume->nodes[i];
+	for (uint8_t i = 0; i < VOLUME_COPIES; i++) {
+		uint8_t node = nodes[i];
 		const char *state = verdict_copy(api->facts, fact, node);
 		bool copying = strcmp(state, "copying") == 0, lacks = copying || *state == 'o';
 		uint64_t lost_s = fact->intent.lost_s;
@@ -178,17 +189,18 @@ json_t *status_volume(struct api *api, size_t index, ha_time)
 	const char *status = judge(api, fact, message);
 
 	(void)snprintf(device, sizeof device, VOLUME_DEVICES "%s", volume->name);
-	return status_json(
-		volume, .name = volume->name, .id = volume->id, .status = status,
-		.message = *message ? message : NULL, .bytes = volume->bytes, .device = device,
-		.current = group ? names_node(config, group->current) : NULL,
-		.group = group ? group->name : "", .copies = copies_json(api, volume, fact),
-		.thin = volume->thin, .snapshots = snapshots_json(api, volume->id),
-		.created_wall_us = wall_us(volume->created_s),
-		.deleted_wall_us = wall_us(volume->deleted_s),
-		.purged_wall_us = wall_us(volume->purged_s), .target = volume->target,
-		.pair = pair_json(api, (uint8_t)index),
-		.notes = volume->notes ? volume->notes : "");
+	return status_json(volume, .name = volume->name, .id = volume->id, .status = status,
+			   .message = *message ? message : NULL, .bytes = volume->bytes,
+			   .device = device,
+			   .current = group ? names_node(config, group->current) : NULL,
+			   .group = group ? group->name : "",
+			   .copies = status_copies(api, volume->nodes, fact), .thin = volume->thin,
+			   .snapshots = snapshots_json(api, volume->id),
+			   .created_wall_us = wall_us(volume->created_s),
+			   .deleted_wall_us = wall_us(volume->deleted_s),
+			   .purged_wall_us = wall_us(volume->purged_s), .target = volume->target,
+			   .pair = pair_json(api, (uint8_t)index),
+			   .notes = volume->notes ? volume->notes : "");
 }
 
 /* ---- VolumeList ---- */

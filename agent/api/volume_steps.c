@@ -299,11 +299,21 @@ void ctl_volume_heal(struct ctl_call *call, json_t *parameters, void *userdata)
 
 /* ---- old data ---- */
 
+/* As the core counts it; -1: there is no database of that name. */
+static int find_database(const struct config *config, const char *name)
+{
+	for (uint8_t i = 0; name && i < config->n_databases; i++)
+		if (strcmp(config->resources[config->databases[i].resource].name, name) == 0)
+			return config_database_volume(config, &config->databases[i]);
+	return -1;
+}
+
 void ctl_volume_promote(struct ctl_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
 	const struct config *config = api->host->config;
-	int i = steps_get_volume(api, call, parameters);
+	int found = find_database(config, json_string_value(json_object_get(parameters, "volume")));
+	int i = found < 0 ? steps_get_volume(api, call, parameters) : found;
 	int node = i < 0 ? -1 : ctl_get_object(config, call, parameters, "server");
 	const struct verdict_volume *fact;
 	char since[DURATION_STRLEN];
@@ -314,13 +324,12 @@ void ctl_volume_promote(struct ctl_call *call, json_t *parameters, void *userdat
 	facts_collect(api, clock_boot());
 	fact = &api->facts->volumes[i];
 	if (!consent && !node_mask_has(fact->complete, (unsigned int)node)) {
-		ctl_refuse(
-			call, "data-loss",
-			"the copy of volume %s on %s %s%s%s: what was written since then would be "
-			"lost. To accept that: --accept-data-loss",
-			fact->name, config->nodes[node].name, fact->doubt ? "may be old" : "is old",
-			fact->old_us ? " for " : "",
-			fact->old_us ? format_time_span(since, fact->old_us) : "");
+		ctl_refuse(call, "data-loss",
+			   "the copy of %s %s on %s %s%s%s: what was written since then would be "
+			   "lost. To accept that: --accept-data-loss",
+			   verdict_noun(fact), fact->name, config->nodes[node].name,
+			   fact->doubt ? "may be old" : "is old", fact->old_us ? " for " : "",
+			   fact->old_us ? format_time_span(since, fact->old_us) : "");
 		return;
 	}
 	command_enter(api, call, parameters,

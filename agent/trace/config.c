@@ -163,6 +163,7 @@ static void code_volume(struct codec *c, struct core_volume_config *v)
 	codec_u32(c, &v->copies);
 	codec_u16(c, &v->resource);
 	codec_bool(c, &v->paired);
+	codec_bool(c, &v->database);
 	codec_u32(c, &v->id);
 }
 

@@ -923,6 +923,34 @@ static const struct event_info rows[] = {
 	 "site promises not to start them{text}",
 	 "If the sites lose each other too before etcd answers again, the groups stop. Until then "
 	 "no switch between the sites is possible."},
+	{EVENT_DATABASE_ALONE, EVENT_WARNING, "database-alone",
+	 {"its number among the volumes", "nodes", "how long commits waited"},
+	 "database {resource} runs on {node} without its standby on {1nodes}. Commits waited for "
+	 "{2time}{text}. It cannot fail over until the standby is up to date again",
+	 "A node, a server or the link between them failed, or the node was stopped. The standby "
+	 "is brought up to date by itself when it is back."},
+	{EVENT_DATABASE_COMPLETE, EVENT_NOTICE, "database-complete",
+	 {"its number among the volumes"},
+	 "the standby of database {resource} is up to date, and each commit waits for it{text}",
+	 "The end of database-alone."},
+	{EVENT_DATABASE_CHOSEN, EVENT_WARNING, "database-chosen",
+	 {"its number among the volumes", "command number"},
+	 "database {resource} uses the data on {node} from now on, by command{text}. Those on the "
+	 "other node are kept under another name, and replaced by a copy",
+	 "By 'holdfast postgres create' or 'holdfast postgres promote'."},
+	{EVENT_DATABASE_WAITS, EVENT_ERROR, "database-waits",
+	 {"its number among the volumes", "for how long"},
+	 "commits of database {resource} on {node} have been waiting for {1time}{text}. They "
+	 "continue by themselves when the standby is back, or the nodes have agreed to go on "
+	 "without it",
+	 "The standby is lost, and the cluster has not agreed yet to go on without it."},
+	{EVENT_DATABASE_PROBLEM, EVENT_WARNING, "database-problem", {NULL},
+	 "database {resource} has a problem on {node}{text}. Holdfast tries again by itself",
+	 "The database serves as long as its primary does. For more: journalctl -t holdfast-NAME, "
+	 "on that node."},
+	{EVENT_DATABASE_WORKS, EVENT_NOTICE, "database-works", {NULL},
+	 "the problem of database {resource} on {node} is over{text}",
+	 "The end of database-problem."},
 };
 /* clang-format on */
 

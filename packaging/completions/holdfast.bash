@@ -18,7 +18,7 @@ _holdfast() {
 			skip=
 		else
 			case $word in
-			--socket|--keep-for|--host|-h|--output|-o|--timeout|--since|--lines|-n|--severity|--event|--server|--by|--monitor|--config|--log|--down|--cut|--leave|--fail|--program-time|--for|--state|--save|--name|--cluster|--nodes|--keep|--managed|--ip|--arbiter|--bmc|--bmc-user|--bmc-password)
+			--socket|--address|--standby|--data-directory|--keep-for|--host|-h|--output|-o|--timeout|--since|--lines|-n|--severity|--event|--server|--by|--monitor|--config|--log|--down|--cut|--leave|--fail|--program-time|--for|--state|--save|--name|--cluster|--nodes|--keep|--managed|--ip|--arbiter|--bmc|--bmc-user|--bmc-password)
 				[[ $word = -n && ${words[0]-} = status ]] || skip=1 ;;
 			-*) view=$word ;;
 			*) words+=("$word") ;;
@@ -29,7 +29,7 @@ _holdfast() {
 	case $prev in
 	--socket|--output|-o|--bmc-password|--code) mapfile -t COMPREPLY < <(compgen -f -- "$cur"); return ;;
 	--severity) mapfile -t COMPREPLY < <(compgen -W "info notice warning error" -- "$cur"); return ;;
-	--server|--host|-h|--keep) mapfile -t COMPREPLY < <(compgen -W "$(_holdfast_names server)" -- "$cur"); return ;;
+	--server|--standby|--host|-h|--keep) mapfile -t COMPREPLY < <(compgen -W "$(_holdfast_names server)" -- "$cur"); return ;;
 	--timeout|--since|--lines|--event) return ;;
 	-n) [[ ${words[0]-} = status ]] || return ;;
 	esac
@@ -51,6 +51,8 @@ _holdfast() {
 	"volume switch") options="--wait --timeout --accept-data-loss" ;;
 	"volume unpair") options="--wait --timeout --yes -y" ;;
 	"volume "*) options="--wait --timeout" ;;
+	"postgres create") options="--address --standby --data-directory --yes -y" ;;
+	"postgres promote") options="--wait --timeout --accept-data-loss" ;;
 	"site pair") options="--key" ;;
 	"site list"|"site status"|"site failover") ;;
 	"site switch"|"site demote") options="--wait --timeout" ;;
@@ -89,13 +91,16 @@ _holdfast() {
 
 	word=
 	case "${#words[@]} ${words[*]:0:2}" in
-	"0 ") word="status setup join node group resource monitor volume site server cluster toratio events explain fence simulate drill may script config disk import beside changeover keygen version help" ;;
+	"0 ") word="status setup join node group resource monitor volume postgres site server cluster toratio events explain fence simulate drill may script config disk import beside changeover keygen version help" ;;
 	"1 node") word="add remove replace" ;;
 	"2 node remove"|"2 node replace") word=$(_holdfast_names server) ;;
 	"1 group") word="start stop move list" ;;
 	"1 resource") word="start stop list" ;;
 	"1 monitor") word="suspend resume fail unfail list" ;;
 	"1 volume") word="create list resize move snapshot snapshots delete restore promote heal pair pause resume switch unpair" ;;
+	"1 postgres") word="create list promote" ;;
+	"2 postgres list"|"2 postgres promote") word=$(_holdfast_names postgres) ;;
+	"3 postgres promote") word=$(_holdfast_names server) ;;
 	"1 site") word="status switch promote demote failover pair list remove" ;;
 	"1 server") word="start stop shutdown reboot list" ;;
 	"1 cluster") word="start stop suspend resume shutdown reboot" ;;

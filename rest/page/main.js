@@ -3,7 +3,7 @@
 import {dialog, orders} from './dialog.js';
 import {draw, h} from './dom.js';
 import * as net from './net.js';
-import {events, groups, monitors, places, volumes} from './parts.js';
+import {databases, events, groups, monitors, places, volumes} from './parts.js';
 import {failovers, forgetStories, story} from './story.js';
 import {layCables, map, top, verdict} from './view.js';
 
@@ -51,7 +51,7 @@ function arrive() {
 
 function overview() {
 	return [map(state), h('div', {class: 'two'}, failovers(state), events(state)), groups(state), monitors(state),
-		volumes(state), places(state)];
+		volumes(state), databases(state), places(state)];
 }
 
 function paint() {

@@ -84,6 +84,14 @@ export function volumes({status}) {
 			h('ul', null, v.copies.map(copy)), v.pair && pair(v.pair)))));
 }
 
+export function databases({status}) {
+	return status.databases?.length > 0 && h('section', {'aria-label': 'Databases'}, h('h2', null, 'Databases'),
+		h('ul', {class: 'cards'}, status.databases.map(d => h('li', {key: d.name, class: `card ${look(d.status)}`},
+			h('h3', null, dot(d.status), d.name, ' ', h('small', null, 'PostgreSQL')),
+			h('p', null, d.status, d.current && `, primary on ${d.current}`, d.behind_bytes != null && `, lag ${d.behind_bytes} bytes`),
+			d.message && h('p', {class: 'bad'}, d.message), h('ul', null, d.copies.map(copy))))));
+}
+
 // ---- sites, the quorum disk, arbiters, watchdogs ----
 
 const row = (key, word, text, how) => h('li', {key}, dot(how ?? word), h('b', null, key), ' ', h('span', null, word), text && h('small', null, ` ${text}`));

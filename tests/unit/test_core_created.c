@@ -176,7 +176,7 @@ static struct world *make(enum kind kind, const struct pace *pace)
 	if (kind == DISK)
 		c->disk_timeout_us = c->stall_timeout_us = 100 * MS;
 	c->n_volumes = 1;
-	c->volumes[0] = (struct core_volume_config){"db", BOTH, 0, false, 1};
+	c->volumes[0] = (struct core_volume_config){.name = "db", .copies = BOTH, .id = 1};
 	c->config_hash = c->objects_hash = 2;
 	made.after = *c;
 	c->n_groups = c->n_resources = c->n_volumes = 0;

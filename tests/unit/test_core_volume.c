@@ -104,7 +104,7 @@ static struct world *make(uint8_t n)
 	drbd.whole[0] = drbd.whole[1] = true;
 	c->resources[0].address = false;
 	c->n_volumes = 1;
-	c->volumes[0] = (struct core_volume_config){"db", BOTH, 0, false, 1};
+	c->volumes[0] = (struct core_volume_config){.name = "db", .copies = BOTH, .id = 1};
 	return w;
 }
 
@@ -296,6 +296,35 @@ static void test_promoted_alone(void **state)
 	run(w, SECOND);
 	assert_int_equal(place(w, 0), 1);
 	assert_int_equal(current(w), BOTH);
+	world_free(w);
+}
+
+/* U23: the copies of a database are never connected before one is promoted. */
+static void test_database(void **)
+{
+	struct world *w = make(3);
+
+	w->config.volumes[0].database = true;
+	for (uint8_t i = 0; i < w->n; i++)
+		boot(w, i);
+	run(w, 3 * SECOND);
+	assert_int_equal(command(w, REQUEST_GROUP_STOP, NODE_NONE, 0), ANSWER_ACCEPTED);
+	run(w, SECOND);
+	drbd.cut = true;
+	run(w, SECOND);
+	assert_int_equal(command(w, REQUEST_GROUP_START, NODE_NONE, 0), ANSWER_ACCEPTED);
+	run(w, 3 * SECOND);
+	assert_int_equal(place(w, 0), 0);
+	assert_false(w->alone[0]);	 /* the other one is there, in the row and whole */
+	assert_int_equal(current(w), 1); /* it has not followed */
+	drbd.cut = false;
+	run(w, SECOND);
+	assert_int_equal(current(w), BOTH);
+	power_off(w, 0);
+	run(w, SECOND);
+	assert_int_equal(place(w, 0), 1);
+	assert_true(w->alone[1]);
+	assert_int_equal(current(w), 2);
 	world_free(w);
 }
 
@@ -958,6 +987,7 @@ int main(int argc, char **argv)
 		cmocka_unit_test(test_not_before_the_disks),
 		cmocka_unit_test(test_maintenance_mode),
 		cmocka_unit_test(test_promoted_alone),
+		cmocka_unit_test(test_database),
 		cmocka_unit_test(test_a_stop_fails),
 		cmocka_unit_test(test_new_one_is_being_made),
 		cmocka_unit_test(test_old_data_block),

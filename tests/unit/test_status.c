@@ -70,8 +70,8 @@ static const struct status_field *find(const struct status_field *fields, const 
 /* Returns how many members the type has. The lists of objects are added to the status later. */
 static size_t check_type(const char *type, const struct status_field *fields)
 {
-	static const char *const lists[] = {"servers",	"groups",     "resources",
-					    "monitors", "exclusions", "volumes"};
+	static const char *const lists[] = {"servers",	  "groups",  "resources", "monitors",
+					    "exclusions", "volumes", "databases"};
 	char start[64], name[64], kind[64];
 	size_t n = 0, skip = 0;
 	const char *at;
@@ -86,7 +86,8 @@ static size_t check_type(const char *type, const struct status_field *fields)
 		if (sscanf(at, " %63[a-z_0-9]: %63[^,\n]", name, kind) != 2)
 			continue; /* a comment */
 		field = find(fields, name);
-		if (!field && skip < 6 && strcmp(name, lists[skip]) == 0) {
+		if (!field && skip < sizeof lists / sizeof *lists &&
+		    strcmp(name, lists[skip]) == 0) {
 			skip++;
 			continue;
 		}

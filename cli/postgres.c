@@ -1,0 +1,327 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* postgres create and promote (docs/postgres.md). */
+#include "cli/call.h"
+#include "cli/change.h"
+#include "cli/target.h"
+#include "cli/text.h"
+#include "cli/tool.h"
+#include "include/status.h"
+#include "util/clock.h"
+#include "util/file.h"
+#include "util/parse.h"
+
+#include <glob.h>
+#include <poll.h>
+#include <pwd.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+
+#define VERSION_MIN 15
+#define LOOK_MS	    100
+#define STUCK_US    (60 * USEC_PER_SEC) /* without any progress */
+#define LINE_SIZE   400
+
+struct plan {
+	const char *name, *self, *standby;
+	char data[PATH_MAX], address[128], user[64];
+	uint64_t port, version;
+};
+
+/* ---- what it can know by itself ---- */
+
+/* The first number of a file behind so many lines, or behind `key` at the start of a line. */
+static uint64_t read_number(const char *path, int lines, const char *key)
+{
+	_cleanup_free_ char *text = NULL;
+	const char *at;
+	size_t n;
+
+	if (file_load(path, 1 << 20, &text, &n, NULL) < 0 || !text)
+		return 0;
+	at = key ? strstr(text, key) : text;
+	for (int i = 0; at && i < lines; i++)
+		at = strchr(at + 1, '\n');
+	return at ? strtoull(at + strcspn(at, "0123456789"), NULL, 10) : 0;
+}
+
+static enum cli_exit find_data(struct cli *cli, const char *given, struct plan *plan)
+{
+	glob_t found = {0};
+	char path[PATH_MAX + 64];
+	size_t n;
+
+	(void)glob("/var/lib/{postgresql/*/*,pgsql/data,pgsql/*/data}/PG_VERSION", GLOB_BRACE, NULL,
+		   &found);
+	n = 0;
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		if (!strstr(found.gl_pathv[i], ".kept-") && n++ == 0)
+			(void)snprintf(plan->data, sizeof plan->data, "%.*s",
+				       (int)(strrchr(found.gl_pathv[i], '/') - found.gl_pathv[i]),
+				       found.gl_pathv[i]);
+	globfree(&found);
+	if (given ? !realpath(given, plan->data) : n == 0)
+		return cli_fail(cli, CLI_FAILED, "NoData",
+				"%s%s. Install PostgreSQL on both nodes: apt install postgresql",
+				given ? "there is no directory "
+				      : "this node has no PostgreSQL data",
+				given ? given : "");
+	if (!given && n > 1)
+		return cli_usage(cli,
+				 "this node has %zu data directories, such as %s. Choose one: "
+				 "--data-directory",
+				 n, plan->data);
+	(void)snprintf(path, sizeof path, "%s/PG_VERSION", plan->data);
+	plan->version = read_number(path, 0, NULL);
+	if (plan->version < VERSION_MIN)
+		return cli_fail(cli, CLI_FAILED, "NoData",
+				"%s has no data of PostgreSQL %d or newer that this user can read",
+				plan->data, VERSION_MIN);
+	return CLI_OK;
+}
+
+/* That of the server that runs, else what its file says. */
+static uint64_t find_port(const struct plan *plan)
+{
+	char path[PATH_MAX + 64];
+	uint64_t port;
+
+	(void)snprintf(path, sizeof path, "%s/postmaster.pid", plan->data);
+	port = read_number(path, 3, NULL);
+	(void)snprintf(path, sizeof path, "/etc/postgresql/%u%s/postgresql.conf",
+		       (unsigned int)plan->version, strrchr(plan->data, '/'));
+	port = port ? port : read_number(path, 0, "\nport");
+	(void)snprintf(path, sizeof path, "%s/postgresql.conf", plan->data);
+	port = port ? port : read_number(path, 0, "\nport");
+	return port ? port : 5432;
+}
+
+/* As a key of the resource, if it is not the usual one. */
+static void find_user(struct plan *plan)
+{
+	struct stat st;
+	const struct passwd *user = stat(plan->data, &st) == 0 ? getpwuid(st.st_uid) : NULL;
+
+	if (user && strcmp(user->pw_name, "postgres") != 0)
+		(void)snprintf(plan->user, sizeof plan->user, " user = \"%.32s\";", user->pw_name);
+}
+
+static enum cli_exit find_standby(struct cli *cli, const json_t *status, struct plan *plan)
+{
+	const char *given = plan->standby;
+	const json_t *server;
+	size_t n = 0;
+
+	if (!field_bool(field_find(status, "servers", plan->self), "hosts"))
+		return cli_fail(cli, CLI_FAILED, "IsWitness",
+				"%s runs no groups. Run this on the node that has the data",
+				plan->self);
+	field_each (server, status, "servers") {
+		if (!field_bool(server, "hosts") || field_bool(server, "self") ||
+		    (given && !field_is(server, "name", given)))
+			continue;
+		plan->standby = field_string(server, "name");
+		n++;
+	}
+	if (n == 1)
+		return CLI_OK;
+	return cli_usage(cli, "--standby needs the name of another node that can run groups. To "
+			      "list them: holdfast server list");
+}
+
+static enum cli_exit ask_address(struct cli *cli, const char *given, struct plan *plan)
+{
+	if (given)
+		(void)snprintf(plan->address, sizeof plan->address, "%s", given);
+	if (!given && cli->interactive) {
+		fputs("Floating IP for clients of the database, such as 10.0.0.100/24: ", cli->err);
+		fflush(cli->err);
+		if (!fgets(plan->address, sizeof plan->address, cli->in))
+			plan->address[0] = '\0';
+		plan->address[strcspn(plan->address, " \t\r\n")] = '\0';
+	}
+	if (plan->address[0] && !plan->address[strspn(plan->address, "0123456789abcdefABCDEF.:/")])
+		return CLI_OK;
+	return cli_usage(cli, "--address needs the floating IP of the database, such as "
+			      "10.0.0.100/24");
+}
+
+/* ---- the configuration ---- */
+
+static char *write_group(const struct plan *plan)
+{
+	uint32_t id = 0;
+	char port[32] = "", *text;
+
+	if (getrandom(&id, sizeof id, 0) < 0)
+		return NULL;
+	if (plan->port != 5432)
+		(void)snprintf(port, sizeof port, " port = %u;", (unsigned int)plan->port);
+	if (asprintf(
+		    &text,
+		    "{ name = \"%1$s\"; nodes = [ \"%2$s\", \"%3$s\" ];\n"
+		    "\t  resources = (\n"
+		    "\t\t{ type = \"postgres\"; name = \"%1$s\"; data_directory = \"%4$s\";%5$s%8$s id "
+		    "= %6$u; },\n"
+		    "\t\t{ type = \"fip\"; name = \"%1$s-ip\"; address = \"%7$s\"; depends = "
+		    "\"%1$s\"; } ); }",
+		    plan->name, plan->self, plan->standby, plan->data, port, id % 1000000000U,
+		    plan->address, plan->user) < 0)
+		return NULL;
+	return text;
+}
+
+static enum cli_exit add_group(struct cli *cli, const struct cli_args *args, const json_t *status,
+			       struct plan *plan)
+{
+	_cleanup_json_ json_t *answer = NULL;
+	_cleanup_free_ char *group = NULL;
+	enum cli_exit code = find_standby(cli, status, plan);
+
+	if (code == CLI_OK)
+		code = find_data(cli, cli_value(args, "data-directory"), plan);
+	if (code == CLI_OK)
+		code = ask_address(cli, cli_value(args, "address"), plan);
+	if (code != CLI_OK)
+		return code;
+	plan->port = find_port(plan);
+	find_user(plan);
+	group = write_group(plan);
+	code = group ? config_ask_changed(cli, "group", "group", group, &answer)
+		     : cli_fail(cli, CLI_FAILED, "NoMemory", "out of memory");
+	if (code == CLI_OK && !cli_has(args, "yes")) {
+		text_print(
+			cli->err,
+			"On %s, PostgreSQL %u in %s restarts as the primary. Clients reach it at "
+			"%s, port %u.\nOn %s, that directory is renamed, and replaced by a copy.\n"
+			"From then on Holdfast starts both servers, and they listen on all "
+			"addresses.\n",
+			plan->self, (unsigned int)plan->version, plan->data, plan->address,
+			(unsigned int)plan->port, plan->standby);
+		code = confirm_ask(cli, "--yes", "Create the pair");
+	}
+	return code == CLI_OK ? config_apply_text(cli, field_string(answer, "text")) : code;
+}
+
+/* ---- until it stands ---- */
+
+static const json_t *copy_on(const json_t *database, const char *node, bool other)
+{
+	const json_t *copy;
+
+	field_each (copy, database, "copies")
+		if (field_is(copy, "server", node) != other)
+			return copy;
+	return NULL;
+}
+
+/* What a node says against running the group, else what there is to say of the database. */
+static void describe(const json_t *status, const json_t *database, const struct plan *plan,
+		     char ret[static LINE_SIZE])
+{
+	const json_t *group = field_find(status, "groups", field_string(database, "group"));
+	const json_t *obstacle = json_array_get(json_object_get(group, "obstacles"), 0);
+	const json_t *copy = copy_on(database, plan->self, true);
+
+	if (obstacle)
+		(void)snprintf(ret, LINE_SIZE, "on %s: %s", field_string(obstacle, "server"),
+			       field_string(obstacle, "text"));
+	else if (field_is(copy, "state", "copying") && field_integer(copy, "percent"))
+		(void)snprintf(ret, LINE_SIZE, "copying to %s: %d %%", field_string(copy, "server"),
+			       (int)field_integer(copy, "percent"));
+	else if (field_bool(database, "created"))
+		(void)snprintf(ret, LINE_SIZE, "%s", field_string(database, "message"));
+}
+
+static enum cli_exit choose_own(struct cli *cli, const struct plan *plan)
+{
+	_cleanup_json_ json_t *reply = NULL;
+
+	return call_agent(cli, "VolumePromote",
+			  json_pack("{s:s, s:s, s:b}", "volume", plan->name, "server", plan->self,
+				    "accept_data_loss", true),
+			  STUCK_US, &reply);
+}
+
+static enum cli_exit finish(struct cli *cli, const json_t *database, const struct plan *plan)
+{
+	const char *primary = field_string(database, "current");
+
+	if (cli->json)
+		return cli_print_json(cli, json_pack("{s:O}", "database", database));
+	text_print(cli->out,
+		   "database %s runs on %s, with a synchronous standby on %s.\n"
+		   "Let clients in by pg_hba.conf, on both nodes. To try a switch: holdfast group "
+		   "move %s --wait\n",
+		   plan->name, primary, field_string(copy_on(database, primary, true), "server"),
+		   field_string(database, "group"));
+	return CLI_OK;
+}
+
+static enum cli_exit follow(struct cli *cli, const struct plan *plan)
+{
+	char said[LINE_SIZE] = "";
+	ha_time since = clock_boot();
+
+	while (ha_time_since(clock_boot(), since) < STUCK_US) {
+		_cleanup_json_ json_t *status = NULL;
+		enum cli_exit code = call_status(cli, &status);
+		const json_t *database = field_find(status, "databases", plan->name);
+		const json_t *group = field_find(status, "groups", field_string(database, "group"));
+		char line[LINE_SIZE] = "";
+
+		if (code == CLI_OK && database && !field_bool(database, "created") &&
+		    field_is(copy_on(database, plan->self, false), "state", "old"))
+			code = choose_own(cli, plan);
+		if (code != CLI_OK)
+			return code;
+		if (field_is(database, "status", "Normal") && field_is(group, "status", "Online"))
+			return finish(cli, database, plan);
+		describe(status, database, plan, line);
+		if (*line && strcmp(line, said) != 0) {
+			text_print(cli->json ? cli->err : cli->out, "%s\n", line);
+			fflush(cli->out);
+			memcpy(said, line, sizeof said);
+			since = clock_boot();
+		}
+		if (strncmp(line, "copying", 7) == 0) /* one percent may take long */
+			since = clock_boot();
+		(void)poll(NULL, 0, LOOK_MS);
+	}
+	return cli_fail(cli, CLI_TIMEOUT, "Timeout",
+			"database %s is not complete yet%s%s. Holdfast keeps trying. To follow it "
+			"again, repeat this command",
+			plan->name, *said ? ": " : "", said);
+}
+
+enum cli_exit cli_postgres_create(struct cli *cli, const struct cli_args *args)
+{
+	_cleanup_json_ json_t *status = NULL;
+	struct plan plan = {.name = args->arg[0] ? args->arg[0] : "db",
+			    .standby = cli_value(args, "standby")};
+	enum cli_exit code;
+
+	if (cli->host)
+		return cli_usage(cli, "run this on the node that has the data, without --host");
+	if (parse_name(plan.name) < 0)
+		return cli_usage(cli, "'%s' cannot be the name of a group", plan.name);
+	code = call_status(cli, &status);
+	if (code != CLI_OK)
+		return code;
+	plan.self = field_string(status, "self");
+	if (!field_find(status, "databases", plan.name))
+		code = add_group(cli, args, status, &plan);
+	return code == CLI_OK ? follow(cli, &plan) : code;
+}
+
+enum cli_exit cli_postgres_promote(struct cli *cli, const struct cli_args *args)
+{
+	_cleanup_json_ json_t *status = NULL;
+	enum cli_exit code = call_status(cli, &status);
+
+	if (code == CLI_OK && !field_find(status, "databases", args->arg[0]))
+		return cli_fail(cli, CLI_FAILED, "NoSuchDatabase",
+				"there is no database '%s'. To list them: holdfast postgres list",
+				args->arg[0]);
+	return code == CLI_OK ? cli_volume_promote(cli, args) : code;
+}

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_INCLUDE_POSTGRES_H
+#define HF_INCLUDE_POSTGRES_H
+
+/*
+ * A PostgreSQL with a synchronous standby (docs/postgres.md): how the agent, resources of type
+ * postgres and the program `holdfast-postgres` (postgres/) agree. To the core it is a volume: it
+ * decides which copy is used, and when writes may go on without the other one.
+ *
+ * On each of the two nodes a *keeper* runs the server. It outlives the agent, which may come back
+ * as another version: so each message at its socket, a SOCK_SEQPACKET, is a JSON object, with the
+ * members of the structs below.
+ */
+
+#include "include/cluster.h"
+
+#include <jansson.h>
+#include <netinet/in.h>
+
+#define POSTGRES_PROGRAM "holdfast-postgres"
+/* Below the run directory: NAME.sock, for root alone, and a folder NAME of the server's user. */
+#define POSTGRES_FOLDER	      "postgres"
+#define POSTGRES_MESSAGE_SIZE 2048
+#define POSTGRES_TEXT_SIZE    96 /* as that of an event */
+#define POSTGRES_SECRET_SIZE  33
+
+/* From the agent: when it has connected, and after each change. */
+struct postgres_leave {
+	char other[NAME_SIZE]; /* the node that has the other copy */
+	/* Its addresses, the best one first, and those of this node; "": there are fewer. */
+	char theirs[LINKS_MAX][INET6_ADDRSTRLEN], ours[LINKS_MAX][INET6_ADDRSTRLEN];
+	char secret[POSTGRES_SECRET_SIZE]; /* by which the copies know each other: hexadecimal */
+	uint32_t timeout_ms;		   /* for which writes wait for a standby that hangs */
+	bool there;			   /* the other node is a member of the cluster */
+	bool follow;			   /* it was given the database last (rule U23), */
+	bool old;			   /* and the row does not name this copy (rule U3) */
+	uint32_t chosen; /* not 0: a person chose its data, by the command of this number (U12) */
+	bool doubt;	 /* nobody remembers which copy is the newest (rule U11) */
+	/* Writes need not wait for the other copy. Void unless `change` is that of the newest
+	 * report (rule U4). */
+	bool go_on;
+	uint32_t change;
+};
+
+/* From the keeper: after the first leave, and after each change. */
+struct postgres_report {
+	char other[NAME_SIZE]; /* whom `in_sync` is about */
+	uint8_t copy;	       /* enum copy_state */
+	uint8_t percent;       /* done of a new copy; else 0 */
+	uint32_t change;       /* another one with each other value of these: */
+	bool promoted;
+	bool in_sync;	      /* the other copy has each acknowledged transaction, and will have */
+	bool frozen;	      /* commits wait */
+	bool ahead;	      /* this copy may have acknowledged what the other one lacks */
+	int64_t behind_bytes; /* that the standby lacks of the log; -1: not known */
+	char problem[POSTGRES_TEXT_SIZE]; /* for people; "": none */
+};
+
+/* ctl/postgres.c. New objects, NULL without memory. -EINVAL: it is no such message. */
+json_t *postgres_leave_to_json(const struct postgres_leave *leave);
+int postgres_leave_from_json(const json_t *json, struct postgres_leave *ret);
+json_t *postgres_report_to_json(const struct postgres_report *report);
+int postgres_report_from_json(const json_t *json, struct postgres_report *ret);
+
+/* Never waits, and takes `json` over. -errno. */
+int postgres_send(int fd, json_t *json);
+/* One message, the caller's. -EAGAIN: none is there yet; another -errno: none will come. */
+int postgres_receive(int fd, json_t **ret);
+/* With the keeper of this database; the descriptor never waits. -errno. */
+int postgres_connect(const char *run_directory, const char *name);
+/* As that keeper, in the place of a former one. -errno. */
+int postgres_listen(const char *run_directory, const char *name);
+
+#endif

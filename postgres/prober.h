@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_POSTGRES_PROBER_H
+#define HF_POSTGRES_PROBER_H
+
+/* Asks the server of this node how it is, again and again. Never waits. */
+
+#include "postgres/server.h"
+
+#include <libpq-fe.h>
+#include <poll.h>
+
+/* One answer. Positions are in the log, in bytes. */
+struct seen {
+	ha_time asked; /* ZERO: nothing was seen since the server was started */
+	bool standby;
+	bool at_end;	 /* a standby has replayed all that it has, and gets nothing more */
+	bool paused;	 /* it replays nothing */
+	bool waits;	 /* synchronous_standby_names is ours */
+	bool durable;	 /* synchronous_commit waits for the standby's disk */
+	uint64_t own;	 /* on the disk of a primary; replayed by a standby */
+	uint64_t theirs; /* on the disk of the other one, while they stream; else 0 */
+};
+
+struct prober {
+	struct seen seen;
+	ha_time due;	    /* of the next question */
+	ha_time open;	    /* a question has had no answer since then; NEVER: none */
+	struct pollfd wait; /* what it waits for */
+	/* private */
+	PGconn *conn;
+	bool connects;
+};
+
+/* For a server that begins, or has ended. */
+void prober_reset(struct prober *prober);
+/* `pause_us`: from an answer to the next question. */
+void prober_serve(struct prober *prober, const struct place *place, const char *other,
+		  uint64_t pause_us);
+/* As superuser, to the server of this node; `start` is a function of libpq. NULL: it has no socket
+ * yet. */
+PGconn *prober_connect(const struct place *place,
+		       PGconn *(*start)(const char *const *, const char *const *, int));
+
+#endif
