@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Clients of a PostgreSQL that write numbered rows, and remember which of them were acknowledged. Each server has its name in the setting ledger.node."""
+import contextlib
+import ctypes
+import itertools
+import socket
+import struct
+import threading
+import time
+
+CLONE_NEWNET = 0x40000000
+
+
+class Refused(OSError):
+    """By the server, in words."""
+
+
+def enter(namespace):
+    """For the calling thread alone."""
+    with open(f'/run/netns/{namespace}', 'rb') as f:
+        if ctypes.CDLL(None, use_errno=True).setns(f.fileno(), CLONE_NEWNET):
+            raise OSError(ctypes.get_errno(), 'setns')
+
+
+class Session:
+    """Simple queries, as a user whom the server trusts. It waits no longer than it is told, which libpq cannot promise."""
+
+    def __init__(self, address, patience, port=5432):
+        self.sock = socket.create_connection((address, port), min(patience, 0.05) if patience < 1 else patience)
+        try:
+            self.sock.settimeout(patience)
+            self.stream = self.sock.makefile('rb')
+            body = struct.pack('!I', 3 << 16) + b'user\0postgres\0database\0postgres\0\0'
+            self.sock.sendall(struct.pack('!I', len(body) + 4) + body)
+            self.rows()
+        except OSError:
+            self.close()
+            raise
+
+    def rows(self):
+        rows, error = [], None
+        while True:
+            head = self.stream.read(5)
+            if len(head) < 5:
+                raise Refused(error or 'the server has closed the connection')
+            body = self.stream.read(struct.unpack('!I', head[1:])[0] - 4)
+            if head[:1] == b'D':  # its first column
+                rows.append(body[6:6 + max(struct.unpack('!i', body[2:6])[0], 0)].decode())
+            elif head[:1] == b'E':
+                error = next(field[1:] for field in body.split(b'\0') if field[:1] == b'M').decode()
+            elif head[:1] == b'Z':
+                if error:
+                    raise Refused(error)
+                return rows
+
+    def ask(self, text):
+        self.sock.sendall(b'Q' + struct.pack('!I', len(text) + 5) + text.encode() + b'\0')
+        return self.rows()
+
+    def close(self):
+        with contextlib.suppress(AttributeError):
+            self.stream.close()
+        self.sock.close()
+
+
+def ask(namespace, address, text, patience=60):
+    """The first column of what it answers."""
+    result = []
+
+    def work():
+        try:
+            enter(namespace)
+            with contextlib.closing(Session(address, patience)) as session:
+                result.append(session.ask(text))
+        except OSError as error:
+            result.append(error)
+    thread = threading.Thread(target=work)
+    thread.start()
+    thread.join()
+    if isinstance(result[0], OSError):
+        raise result[0]
+    return result[0]
+
+
+class Ledger:
+    TABLE = 'CREATE TABLE ledger (n bigint PRIMARY KEY)'
+
+    def __init__(self):
+        self.numbers = itertools.count(1)
+        self.acknowledged = []  # (number, when, by which server, to whom)
+        self.ended = threading.Event()
+        self.threads = []
+
+    def add_writer(self, name, namespace, address, patience=0.2, pause=0.01):
+        """`patience`: then it gives a row up, which may or may not be there, and connects anew."""
+        self.threads.append(threading.Thread(target=self.write, args=(name, namespace, address, patience, pause), daemon=True))
+        self.threads[-1].start()
+
+    def write(self, name, namespace, address, patience, pause):
+        while not self.ended.wait(pause):
+            with contextlib.suppress(OSError):
+                enter(namespace)  # anew, since a node that boots has another one
+                with contextlib.closing(Session(address, patience)) as session:
+                    while not self.ended.wait(pause):
+                        n = next(self.numbers)
+                        server = session.ask(f"INSERT INTO ledger VALUES ({n}) RETURNING current_setting('ledger.node')")[0]
+                        self.acknowledged.append((n, time.monotonic(), server, name))
+
+    def since(self, when, name):
+        return [row for row in self.acknowledged if row[1] >= when and row[3] == name]
+
+    def longest_wait_ms(self, when, name):
+        times = [when] + [row[1] for row in self.since(when, name)]
+        return max(b - a for a, b in zip(times, times[1:])) * 1000
+
+    def lost(self, read):
+        """Rows that were acknowledged before `read` gives all that are there."""
+        told = {row[0] for row in list(self.acknowledged)}
+        return sorted(told - set(map(int, read('SELECT n FROM ledger'))))
+
+    def close(self):
+        self.ended.set()
+        for thread in self.threads:
+            thread.join()
