@@ -220,6 +220,7 @@ struct own_site_config {
 	uint16_t port;
 	uint32_t buffer_mib;
 	uint64_t start_wait_us;
+	bool operators_pair; /* accepted: who pairs a site of his own can become root */
 	/* of two sites one is active (docs/sites.md) */
 	uint64_t lease_us;
 	char **etcd; /* URLs of its members; NULL: there is none */

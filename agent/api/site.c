@@ -60,7 +60,9 @@ static struct site_config *add(struct order *order, struct config *config)
 		if (is_old(&config->sites[i]))
 			remove_at(config, i);
 	if (config->n_sites == SITES_MAX) {
-		(void)order_refuse(order, "busy", "another site took the last place just now");
+		(void)order_refuse(
+			order, "busy",
+			"another site was paired just now, and the cluster can have no more");
 		return NULL;
 	}
 	config->sites[config->n_sites] =
@@ -101,6 +103,19 @@ static bool has_room(const struct config *config, struct ctl_call *call)
 		ctl_reply_error(call, CTL_INTERFACE "TooMany",
 				json_pack("{s:i}", "limit", SITES_MAX));
 	return config->site.address && n < SITES_MAX;
+}
+
+/* A paired site can write to volumes that are used here, and so become root. Else the call has been
+ * answered. */
+static bool may_pair(const struct config *config, struct ctl_call *call)
+{
+	if (ctl_call_access(call) == CTL_ACCESS_ADMIN || config->site.operators_pair)
+		return true;
+	ctl_refuse(call, "not-ready",
+		   "only an administrator may pair sites, because a paired site can become root "
+		   "here. As root: holdfast site pair. To let operators and storage clients do it, "
+		   "set accept_pairing_by_operators = true in the section site of holdfast.conf");
+	return false;
 }
 
 /* ---- SiteStart: a key ---- */
@@ -147,7 +162,7 @@ void ctl_site_start(struct ctl_call *call, json_t *parameters, void *userdata)
 	uint8_t random[16 + SITE_SECRET_BYTES];
 	json_t *p;
 
-	if (!has_room(api->host->config, call))
+	if (!may_pair(api->host->config, call) || !has_room(api->host->config, call))
 		return;
 	if (getrandom(random, sizeof random, 0) != sizeof random ||
 	    sites_seal(api->sites, random + 16, sealed) < 0) {
@@ -229,6 +244,8 @@ void ctl_site_complete(struct ctl_call *call, json_t *parameters, void *userdata
 		ctl_reply_invalid(call, "key");
 		return;
 	}
+	if (!may_pair(config, call))
+		return;
 	wrong = check_key(config, text, &key);
 	same = wrong ? NULL : find_cluster(config, key.cluster);
 	if (wrong) {
@@ -236,7 +253,8 @@ void ctl_site_complete(struct ctl_call *call, json_t *parameters, void *userdata
 	} else if (same) {
 		ctl_refuse(call, "exists", "this cluster is paired with %s already", same->name);
 	} else if (pairing->call) {
-		ctl_refuse(call, "busy", "another key is being used on this node. Try again later");
+		ctl_refuse(call, "busy",
+			   "another site is being paired on this node. Try again later");
 	} else if (has_room(config, call)) {
 		pairing->call = call;
 		pairing->key = key;

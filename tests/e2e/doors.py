@@ -8,7 +8,7 @@ import subprocess
 
 import execs
 from groups import Services, group
-from lib import TOP
+from lib import TOP, Cluster
 from scenarios import check
 from volumes import Volumes, ready
 
@@ -80,6 +80,29 @@ def rights(tag):
         return f'{len(needs)} methods, as the table says'
 
 
+def operator_pairs(_):
+    """A site of his own would let an operator write to volumes, and so become root: he gets no key and can use none, until the
+    configuration accepts that."""
+    with Cluster(more='site = { address = "10.90.0.1"; };', agent='realtime = false; operate_group = "daemon";') as c:
+        os.chmod(c.dir, 0o755)
+        c.up()
+        for n in c.names:
+            c.wait_members(n, c.names)
+
+        def ask(*calls):
+            return run_as(NOBODY, grp.getgrnam('daemon').gr_gid, ASK, c.socket('n1'), told=calls)
+        key = c.cli('n1', '--host', 'n2', 'site', 'pair').stdout.strip()
+        for reply in ask(('SiteStart', {}), ('SiteComplete', {'key': key})):
+            check(outcome(reply) == 'Refused' and 'accept_pairing_by_operators' in reply['parameters']['message'], f'he is told {reply}')
+
+        with open(f'{c.dir}/accepted', 'w', encoding='utf-8') as f:
+            f.write(c.config_text('n1').replace('site = {', 'site = { accept_pairing_by_operators = true;'))
+        # refused while the cluster still changes to the configuration with that key
+        c.wait('the risk to be accepted', lambda: c.cli('n1', 'config', 'apply', f'{c.dir}/accepted', '--yes', check=False).returncode == 0)
+        c.wait('him to get a key', lambda: 'key' in ask(('SiteStart', {}))[0]['parameters'])
+        return 'refused, until the risk is accepted'
+
+
 def local_user(_):
     """He finds no secret of cluster and volumes in any file of a node, and none that he could change."""
     with Volumes() as c:
@@ -98,4 +121,4 @@ def local_user(_):
         return f'{len(found["read"])} files can be read, none has a secret'
 
 
-ALL = [rights, local_user]
+ALL = [rights, operator_pairs, local_user]

@@ -14,9 +14,10 @@ PATIENCE = 240  # a pair takes some twenty commands of DRBD and LVM to begin, ea
 class Site(Volumes):
     """A cluster with a name and an address of its own."""
     NAME = 'tokyo'
+    MORE = ''  # of the section site
 
     def __init__(self, **kw):
-        super().__init__(more=f'site = {{ address = "10.{self.NET}.0.1"; start_wait = "10s"; }};', agent='realtime = false;', groups='( )', **kw)
+        super().__init__(more=f'site = {{ address = "10.{self.NET}.0.1"; start_wait = "10s"; {self.MORE}}};', agent='realtime = false;', groups='( )', **kw)
 
     def config_text(self, node):
         return super().config_text(node).replace('name = "e2e"', f'name = "{self.NAME}"')

@@ -12,14 +12,17 @@ import rig  # noqa: E402
 from dialects import KEY, SITES, Clients  # noqa: E402
 
 SIZE = 8 << 20
+CLIENTS_PAIR = 'accept_pairing_by_operators = true; '
 
 
 class Here(rig.Served, pairs.Site):
     """The site that clients call local."""
+    MORE = CLIENTS_PAIR
 
 
 class There(rig.Served, pairs.Osaka):
     """The remote one."""
+    MORE = CLIENTS_PAIR
 
 
 class Sites(Clients, pairs.Pair):
