@@ -3,6 +3,7 @@
 before each connection. The questions name an address of this node. Without one they would look like the test for duplicates, and who is
 about to take the address would believe that it is in use."""
 import contextlib
+import errno
 import ipaddress
 import select
 import socket
@@ -14,6 +15,7 @@ ASK_ALL = 1        # between two to everybody, who may have it too
 ASK_PATIENCE = 60  # so long everybody is asked as often if nobody has it
 SILENT = 4         # questions without an answer: the address is not there any more
 LOAD_MAX = 200     # questions a second, for all addresses
+MACHINES_MAX = 8   # that have one address: each is asked again and again, and a stranger can make up any number
 
 ETH_P_ARP, ARPHRD_ETHER, ICMPV6_FILTER = 0x806, 1, 1
 SO_TIMESTAMPNS = 35
@@ -40,15 +42,30 @@ class Kernel:
     """Addresses and links of this node, as they change."""
 
     def __init__(self):
+        self.down, self.links = set(), set()  # indexes of interfaces; of those that were asked for
+        self.load()
+
+    def load(self):
+        """With a new socket: changes that wait in an old one are older than what is read now."""
         self.sock = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, socket.NETLINK_ROUTE)
         self.sock.bind((0, LINK | IPV4 | IPV6))
-        self.addresses, self.down = {}, set()  # (address, index of its interface): length of its prefix
+        self.addresses = {}  # (address, index of its interface): length of its prefix
         self.sock.sendall(struct.pack('=IHHIIBBBBI', 24, GETADDR, 0x301, 1, 0, 0, 0, 0, 0, 0))
-        while self.take(self.sock.recv(65536)):
-            pass
+        try:
+            while self.take(self.sock.recv(65536)):
+                pass
+        except OSError as error:
+            if error.errno != errno.ENOBUFS:
+                raise
+            self.sock.close()
+            self.load()
+            return
         self.sock.setblocking(False)
+        for index in list(self.links):
+            self.ask_link(index)
 
     def ask_link(self, index):
+        self.links.add(index)
         self.sock.sendall(struct.pack('=IHHIIBBHiII', 32, GETLINK, 1, 2, 0, 0, 0, 0, index, 0, 0))
 
     def take(self, data):
@@ -87,6 +104,7 @@ class Kernel:
         except BlockingIOError:
             pass
         except OSError:  # there were too many
+            self.sock.close()
             self.load()
             yield
 
@@ -229,8 +247,9 @@ class Listener:
         for address, mac, at in ear.heard():
             one = self.watched.get(address)
             if one and one.ear is ear and not one.dark:
-                one.asked[mac] = 0
-                one.owners.heard(mac, at)
+                if mac in one.asked or len(one.asked) < MACHINES_MAX:
+                    one.asked[mac] = 0
+                    one.owners.heard(mac, at)
             elif address not in self.floating and address[:4] not in ('0.0.', 'fe80') and len(self.stations) < 4096:
                 self.stations.setdefault(mac, address)
 
