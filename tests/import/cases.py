@@ -64,6 +64,8 @@ PACEMAKER = [
     ('a high score', cib(R1 + R2, WISHES + tied('r1', 'r2', 505000), nodes='ab'), {'r1': 'ba', 'r2': 'ba'}),
     ('it stays where it is', cib(f'<group id="g">{R1}{R2}{meta("resource-stickiness", 50)}</group>', prefers('g', 'a', 100), runs('b', 'r1', 'r2'),
                                  'ab'), {'r1': 'ba', 'r2': 'ba'}),
+    ('both stay, since what is not imported is the load of the other node', cib(
+        R1 + R2 + dummy('gone').replace('class="ocf"', 'class="nagios"'), status=runs('a', 'r1', 'r2') + runs('b', 'gone'), nodes='ab'), {'r1': 'ab', 'r2': 'ab'}),
     ('it failed there', cib(dummy('r1', meta('migration-threshold', 1)), prefers('r1', 'a', 'INFINITY'), fails('r1', 'a', 1), 'ab'), {'r1': 'ba'}),
     ('it may fail again', cib(dummy('r1', meta('migration-threshold', 3)), prefers('r1', 'a', 'INFINITY'), fails('r1', 'a', 1), 'ab'), {'r1': 'ab'}),
     ('with a clone', cib(f'<clone id="c">{dummy("d")}</clone>{R1}', prefers('c', 'a', '-INFINITY') + tied('r1', 'c') + prefers('r1', 'a', 1000)),
@@ -95,7 +97,7 @@ PACEMAKER = [
     ('a cluster in maintenance', cib(R1, options='<nvpair id="s" name="maintenance-mode" value="true"/>'), {'r1': '-abc'}),
     ('a node in maintenance', cib(R1 + R2, status=runs('b', 'r1') + runs('a', 'r2')).replace(
         '<node id="b" uname="b"/>', '<node id="b" uname="b"><instance_attributes id="k"><nvpair id="k1" name="maintenance" value="on"/>'
-                                    '</instance_attributes></node>'), {'r1': '-acb', 'r2': 'cab'}),
+                                    '</instance_attributes></node>'), {'r1': '-acb', 'r2': 'acb'}),
     ('all resources are stopped', cib(R1, options='<nvpair id="s" name="stop-all-resources" value="true"/>'), {'r1': '-abc'}),
     ('a pattern of names', cib(R1 + R2, '<rsc_location id="l" rsc-pattern="^r[13]$" node="a" score="-INFINITY"/>'), {'r1': 'bc', 'r2': 'acb'}),
     ('all but a pattern', cib(R1 + R2, '<rsc_location id="l" rsc-pattern="!1$" node="a" score="-INFINITY"/>'), {'r1': 'abc', 'r2': 'bc'}),
@@ -124,6 +126,7 @@ PDUS = ''.join(bmc(name, pcmk_host_map='a:1;b:2').replace('ipmilan', 'apc') for 
 # What, the devices, and those of each node.
 FENCING = [
     ('a BMC for each node', bmc('x', pcmk_host_list='a') + bmc('y', pcmk_host_map='b:1'), {'a': ['x'], 'b': ['y:1']}),
+    ('plugs with blanks', bmc('x', pcmk_host_map=r'a:web\ 1; b:web\ 2').replace('ipmilan', 'virsh'), {'a': ['x:web 1'], 'b': ['x:web 2']}),
     ('a disabled BMC', bmc('x', pcmk_host_list='a').replace('</primitive>', meta('target-role', 'Stopped') + '</primitive>')
      + bmc('y', pcmk_host_list='b') + bmc('z', pcmk_host_list='a'), {'a': ['z'], 'b': ['y']}),
     ('a BMC that names no node', bmc('x') + bmc('y', pcmk_host_list='b'), {}),
@@ -158,6 +161,8 @@ def vrrp(node, priority=100, more='', addresses='10.0.0.9/24', head='', script='
 TRACKED = 'track_script {{\n check {}\n}}'.format
 SYNCED = ('a.conf', vrrp('a', head='vrrp_sync_group s {\n group {\n web\n two\n }\n track_script {\n check\n }\n}\n', script='/x')[1]
           + b'\nvrrp_instance two {\n virtual_router_id 6\n virtual_ipaddress {\n 10.0.1.9/24\n }\n}')
+TEMPLATE = b' \\\n'.join((b'$ONE=', b'vrrp_instance $NAME {', b'interface eth${ID}', b'virtual_router_id $ID', b'@a priority 90', b'@b priority 110',
+                          b'virtual_ipaddress {', b'10.0.${ID}.9/24', b'}', b'}\n'))
 # What, the files, the nodes of each address, and words that the result has.
 KEEPALIVED = [
     ('the greater priority', [vrrp('a'), vrrp('b', 150)], {'web-ip': 'ba'}, ["failback = 'auto'"]),
@@ -172,6 +177,18 @@ KEEPALIVED = [
     ('another interface', [vrrp('a', addresses='10.0.0.9/24 dev eth1')], {'web-ip': 'a'}, ["interface = 'eth1'"]),
     ('lines for one node', [('one.conf', b'vrrp_instance web {\n@a priority 90\n@b priority 110\nvirtual_router_id 5\nvirtual_ipaddress {\n'
                                         b'10.0.0.9/24\n}\n}')], {'web-ip': 'ba'}, []),
+    ('a definition of several lines', [('one.conf', TEMPLATE + b'$NAME=web\n$ID=5\n$ONE\n$NAME=db\n$ID=6\n${ONE}')], {'web-ip': 'ba', 'db-ip': 'ba'},
+     ["address = '10.0.6.9/24'", "interface = 'eth5'"]),
+    ('a list of definitions', [('one.conf', TEMPLATE + b'~LST({NAME, ID}, {web, 5},{db,6}) $ONE')], {'web-ip': 'ba', 'db-ip': 'ba'},
+     ["address = '10.0.6.9/24'"]),
+    ('a definition that is a condition', [('one.conf', TEMPLATE.replace(b'@b', b'$B') + b'$B=@b\n$NAME=web\n$ID=5\n$ONE')], {'web-ip': 'ba'}, []),
+    ('a sequence', [vrrp('a', addresses='~SEQ(N, 10, 5, 22) 10.0.0.${N}/24')], {'web-ip3': 'a', 'web-ip4': None}, ["address = '10.0.0.20/24'"]),
+    ('sequences in each other', [vrrp('a', addresses='~LST(M, 7, 8) ~SEQx(N, 0x10, 0xf) fd00:${M}::${N}/64')], {'web-ip4': 'a', 'web-ip5': None},
+     ["address = 'fd00:7::10/64'", "address = 'fd00:8::f/64'"]),
+    ('a sequence without an end', [vrrp('a', addresses='~SEQ(N, 1, 0, 2) 10.0.0.$N')], '~SEQ needs a name and', []),
+    ('a definition that uses itself', [('a.conf', b'global_defs {\n}\n$A= \\\n$A \\\n$A\n$A')], 'use each other more than', []),
+    ('signs that begin a comment', [vrrp('a', 120, TRACKED(''), script='${_PWD}/x ${_HASH}${_BANG}')], {'web-ip': 'a'},
+     ["command = ['/etc/keepalived/x', '#!']"]),
     ('other addresses', [vrrp('a'), vrrp('b', addresses='10.0.0.10/24')], 'its addresses are not the same', []),
     ('unicast and multicast', [vrrp('a', more='unicast_peer {\n10.0.0.2\n}'), vrrp('b')], 'the other uses multicast', []),
     ('two versions', [vrrp('a'), vrrp('b', more='version 3')], 'its VRRP version is not the same', []),

@@ -25,7 +25,7 @@ REASONS = [(path.split('/'), why) for path, why in (
     ('webmgr', 'Holdfast has no web manager. Use the command holdfast(8)'),
     ('webalert', EVENTS),
     ('cluster/messages', EVENTS),
-    ('cluster/mail', "mail is not supported. Use 'holdfast events'"),
+    ('cluster/mail', 'mails are sent by holdfast-notify(7)'),
     ('cluster/snmp', "SNMP is not supported. Use 'holdfast events'"),
     ('cluster/cialert', "chassis signals are not supported. Use 'holdfast events'"),
     ('cluster/account', 'Holdfast uses accounts of the system. See operate_group and view_group'),

@@ -23,7 +23,7 @@ REASONS = {
     'vmac_xmit_base': 'addresses keep the MAC address of the interface', 'use_ipvlan': 'addresses are on the interface itself',
     'virtual_server': 'load balancing (LVS) is not supported. Keep it in keepalived without vrrp_instance, or use HAProxy or ldirectord',
     'virtual_server_group': 'load balancing (LVS) is not supported', 'lvs_sync_daemon': 'load balancing (LVS) is not supported',
-    'smtp_alert': "mail is not supported. Use 'holdfast events', or notify of a group",
+    'smtp_alert': 'mails are sent by holdfast-notify(7)',
     'static_ipaddress': 'configure addresses that do not move in the network settings of the node',
     'static_routes': 'configure routes that do not move in the network settings of the node',
     'static_rules': 'configure rules that do not move in the network settings of the node',

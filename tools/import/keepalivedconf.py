@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""keepalived.conf to a tree: lines of words, blocks in braces, definitions, lines for some nodes only, included files."""
+"""keepalived.conf to a tree: lines of words, blocks in braces, definitions, repeated lines, lines for some nodes only, included files."""
 import glob
 import os
 import re
@@ -7,7 +7,7 @@ import re
 from target import Refused
 
 HOME = '/etc/keepalived/'
-DEPTH_MAX, LINES_MAX, FILES_MAX, LINE_MAX = 16, 100000, 64, 4096
+DEPTH_MAX, LINES_MAX, FILES_MAX, LINE_MAX, REPEATS_MAX = 16, 100000, 64, 4096, 1024
 WORD = re.compile(r'''"((?:[^"\\]|\\.)*)"|'([^']*)'|([{}])(?=\s|$)|((?:[^\s"'{}]|[{}](?!\s|$))+|["'])''')
 
 
@@ -54,9 +54,26 @@ def strip_comment(line):
     return line
 
 
+def sequence(text, form):
+    """Definitions for each turn of ~SEQ(name, [first, [step,]] last). ValueError: it is none."""
+    name, *words = (word.strip() for word in text.split(','))
+    *before, last = (int(word, 16 if 'x' in word.lower() else 10) for word in words)
+    first = before[0] if before else 1 if last > 0 else -1
+    step, = before[1:] or [1 if last >= first else -1]
+    return [{name: format(n, form)} for n in range(first, last + (1 if step > 0 else -1), step)[:REPEATS_MAX + 1]]
+
+
+def listed(text):
+    """The same of ~LST(name, value...) and ~LST({name, name}, {value, value}...)."""
+    rows = re.findall(r'\{([^{}]*)\}', text) if text.lstrip().startswith('{') else text.split(',')
+    names, *rows = ([word.strip() for word in row.split(',')] for row in rows)
+    return [dict(zip(names, row + [''] * len(names))) for row in rows]
+
+
 class Reader:
     def __init__(self, node=None):
-        self.node, self.definitions, self.nodes, self.home = node, {}, [], None
+        self.node, self.nodes, self.home = node, [], None
+        self.definitions = {'_PWD': HOME.rstrip('/'), '_HASH': '#', '_BANG': '!'}
         self.lines = self.files = 0
         self.root = Line([], '', 1, None)
         self.root.block = []
@@ -72,8 +89,8 @@ class Reader:
                 raise Refused(number, f'there are more than {LINES_MAX} lines, or a line has more than {LINE_MAX} characters', file)
             line = strip_comment(line).rstrip()
             begin = begin if pending else number
-            if line.endswith('\\'):
-                pending += line[:-1] + ' '
+            if line.endswith('\\'):  # a definition keeps its lines
+                pending += line[:-1] + ('\n' if re.match(r'\s*(@\S+\s+)?\$\w+\s*=', pending + line, re.A) else ' ')
                 continue
             self.take(file, begin, (pending + line).strip())
             pending = ''
@@ -81,7 +98,11 @@ class Reader:
             open_one = self.stack[-1]
             raise Refused(open_one.number, f'the block "{" ".join(open_one.words)[:60]}" is not closed: }} is missing', file)
 
-    def take(self, file, number, text):
+    def take(self, file, number, text, depth=0):
+        """`depth`: of definitions and repeats that this line has come out of."""
+        self.lines += depth > 0
+        if depth > DEPTH_MAX or self.lines > LINES_MAX:
+            raise Refused(number, f'definitions use each other more than {DEPTH_MAX} deep, or make more than {LINES_MAX} lines', file)
         condition = re.match(r'@(\^?)([^\s]+)\s*', text)
         if condition:
             name = condition.group(2)
@@ -90,18 +111,44 @@ class Reader:
             if (name == self.node) == bool(condition.group(1)):
                 return
             text = text[condition.end():]
-        defined = re.match(r'\$(\w+)\s*=\s*(.*)$', text, re.A)
+        defined = re.match(r'\$(\w+)\s*=\s*(.*)$', text, re.A | re.S)
         if defined:
             self.definitions[defined.group(1)] = defined.group(2).strip('"')[:LINE_MAX]
             return
+        repeated = re.match(r'~(SEQx?|LST)\(([^)]*)\)\s*(.*)', text)
+        if repeated:
+            self.repeat(file, number, *repeated.groups(), depth)
+            return
+        full = self.expand(file, number, text)
+        if '\n' in full or full != text and full.startswith(('@', '~')):
+            for line in full.split('\n'):
+                self.take(file, number, line.strip(), depth + 1)
+        elif re.match(r'include\w?\s', full):
+            self.include(file, number, full.split(None, 1)[1].strip('"'))
+        else:
+            self.take_words(file, number, full)
+
+    def expand(self, file, number, text):
+        """Not within a definition of several lines: these may define something for those that follow."""
         for _ in range(4):
             text = re.sub(r'\$\{(\w+)\}|\$(\w+)', lambda m: self.definitions.get(m.group(1) or m.group(2), m.group()), text, flags=re.A)
             if len(text) > LINE_MAX:
                 raise Refused(number, 'with its definitions this line is too long', file)
-        if re.match(r'include\w?\s', text):
-            self.include(file, number, text.split(None, 1)[1].strip('"'))
-            return
-        self.take_words(file, number, text)
+            if '\n' in text:
+                break
+        return text
+
+    def repeat(self, file, number, kind, values, text, depth):
+        values = self.expand(file, number, values)
+        try:
+            turns = listed(values) if kind == 'LST' else sequence(values, 'x' if kind == 'SEQx' else 'd')
+        except (ValueError, OverflowError):
+            turns = []
+        if not 0 < len(turns) <= REPEATS_MAX:
+            raise Refused(number, f'~{kind} needs a name and what makes 1 to {REPEATS_MAX} values', file)
+        for turn in turns:
+            self.definitions.update(turn)
+            self.take(file, number, text, depth + 1)
 
     def include(self, file, number, pattern):
         """Relative to this file. What the node has in /etc/keepalived is beside the copy of its file, not in that of this machine."""

@@ -23,6 +23,7 @@ ONE_NODE = re.compile(r'fence_(ipmilan(plus)?|i?drac|imm|ilo(\d\w*|_mp|_ssh)?|re
 PROPERTIES = {
     'no-quorum-policy': 'a node without quorum always stops its groups',
     'placement-strategy': 'groups are not placed by load. Set nodes of each group',
+    'priority-fencing-delay': 'set priority_delay in fencing. It lets the half survive that runs more groups',
     'start-failure-is-fatal': 'start_retries sets this for each resource',
 }
 QUIET = {'cluster-infrastructure', 'dc-version', 'last-lrm-refresh', 'have-watchdog', 'cluster-name', 'stonith-enabled',
@@ -94,11 +95,11 @@ class Pacemaker:
     def targets(self, device, options):
         """Which nodes a device powers off, each with its plug or None."""
         plug = options.take('port') or options.take('plug')
-        listed = re.findall(r'([^\s:;=,]+)[:=]([^\s;]+)', options.take('pcmk_host_map', ''))
+        listed = re.findall(r'([^\s:;=,]+)[:=]((?:\\.|[^\s;\\])+)', options.take('pcmk_host_map', ''))
         hosts = re.split(r'[\s,;]+', options.take('pcmk_host_list') or options.peek('hostlist') or options.peek('hostname') or '')
         hosts = [host for host in hosts if host in self.cib.nodes]
         if listed:
-            return {name: value for name, value in listed if name in self.cib.nodes}
+            return {name: re.sub(r'\\(.)', r'\1', value) for name, value in listed if name in self.cib.nodes}
         if hosts:
             return {host: plug or (host if len(hosts) > 1 else None) for host in hosts}
         if plug in self.cib.nodes:
@@ -352,7 +353,7 @@ class Pacemaker:
                 pair.used = True
             else:
                 cib.lost(pair, PROPERTIES.get(name, 'only Pacemaker needs this setting'))
-        reasons = {'acls': 'rights are those of system groups. See RIGHTS in holdfast(8)', 'alerts': 'use notify of a group, or holdfast events',
+        reasons = {'acls': 'rights are those of system groups. See RIGHTS in holdfast(8)', 'alerts': 'use holdfast-notify(7), or notify of a group',
                    'utilization': 'groups are not placed by load. Set nodes of each group',
                    'failure-timeout': 'use failure_expiry in cluster', 'allow-migrate': 'live migration is not supported: it is stopped and started',
                    'priority': 'groups have no priorities',

@@ -148,7 +148,7 @@ class Place:
         position = {name: i for i, name in enumerate(self.cib.nodes)}
 
         def worth(name):
-            return -scores[name], self.load[name], name not in running, position[name]
+            return -scores[name], name not in running, self.load[name], position[name]  # the load of Pacemaker counts what is not imported, too
         order = sorted(nodes, key=worth)
         usable = [name for name in order if name in self.cib.usable and scores[name] > -INFINITY]
         order = usable + [name for name in order if name not in usable]
