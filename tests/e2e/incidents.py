@@ -37,13 +37,17 @@ def cut_off(c):
     c.cli('n1', 'group', 'move', 'app', check=False)
     c.wait('a message', lambda: c.messages('group app'))
     lone = next(n for n in c.names if n not in (c.messages('group app')[0][1], c.status(n)['view']['coordinator']))
+
+    def rows():
+        with open(f'{c.dir}/{lone}/told', encoding='utf-8') as f:
+            return [row for name, row in json.load(f).items() if name.startswith('group app')]
+    c.wait('it to note that this was told', lambda: c.looked(lone) and any(row['incident'] for row in rows()))  # each looks at its own time
     c.cut(lone)
     c.wait('it to be alone', lambda: not c.status(lone)['quorate'])
     since = time.time()
 
     def noted():  # for longer than it takes to tell that something is over
-        with open(f'{c.dir}/{lone}/told', encoding='utf-8') as f:
-            return any(row['seen'] > since + 4 for name, row in json.load(f).items() if name.startswith('group app'))
+        return any(row['seen'] > since + 4 for row in rows())
     c.wait('it to have looked for a while', lambda: noted() or len(c.messages('group app')) > 1)
     check([state for state, _ in c.messages('group app')] == ['problem'], f'{c.messages("group app")}')
 
