@@ -15,6 +15,7 @@ from neighbours import Shared
 from scenarios import check
 
 LONGEST = 1000  # ms without service, each way
+TRIES = 4
 SYSTEMCTL = """#!/bin/sh
 # is-active, enable, disable, start or stop, in this order of arguments: who obeys is the test
 for word; do
@@ -380,6 +381,13 @@ def changeover_pacemaker(tag):
         check(len(c.owners()) == 1 and not c.group('n1', 'web')['current'], f'the program runs on {c.owners()}')
         outages.append(watch.outage_ms(since, watch.now()))
         check(outages[0] <= LONGEST and outages[1] <= 4 * LONGEST, f'without service for {outages} ms')  # back, Pacemaker alone takes 5 s
+        for _ in range(TRIES):  # its agents are scripts that a busy machine slows down: the best of some has to keep the limit
+            if outages[1] > LONGEST:
+                check(c.change()['done'], 'Holdfast does not take it again')
+                since = watch.now()
+                check(c.change('--back')['done'] and len(c.owners()) == 1, f'the program runs on {c.owners()}')
+                outages[1] = watch.outage_ms(since, watch.now())
+        check(outages[1] <= LONGEST, f'back: without service for {outages[1]} ms')
         # It must not have learnt from a failed check that the group is its own again.
         seen = c.ask('n1', 'crm_mon', '-1').stdout
         check('Failed' not in seen, f'Pacemaker took the way back for a failure: {seen}')
