@@ -173,7 +173,7 @@ static void hand_on(struct agent *agent, ha_time now)
 					 : strerror(-r));
 		return;
 	}
-	log_notice("ending, so that the next holdfastd goes on with other nodes or links");
+	log_notice("holdfastd restarts, because nodes or links have changed in the configuration");
 	agent->host.publish(&agent->host);
 	change_core(agent, &fresh);
 	resume_hand_over(agent->resume);

@@ -76,8 +76,9 @@ enum cli_exit cli_setup(struct cli *cli, const struct cli_args *args)
 	enum cli_exit code;
 
 	if (cli->host || cli->json)
-		return cli_usage(cli, "'%s' is for people on this machine: it has no --%s",
-				 cli->command, cli->host ? "host" : "json");
+		return cli_usage(
+			cli, "'%s' is interactive and works on this machine only: it has no --%s",
+			cli->command, cli->host ? "host" : "json");
 	if (args->arg[1])
 		return key_refuse(cli, "'holdfast join ADDRESS', which asks for it");
 	add(argv, asks ? "address" : "node", args->arg[0]);

@@ -36,7 +36,7 @@ static void explain(struct target *target, const char *method, int r)
 	if (!*message && strstr(error, "PermissionDenied"))
 		message = "permission denied: the right to change the configuration is needed";
 	else if (!*message && strstr(error, "Method"))
-		message = "its holdfastd has a version that does not know this";
+		message = "its version of holdfastd does not have this command";
 	else if (!*message)
 		message = error;
 	snprintf(target->error, sizeof(target->error), "%s", message);

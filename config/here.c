@@ -187,6 +187,7 @@ void config_try_arbiters(const struct config *config, bool must_answer,
 	}
 	if (must_answer && config_has_arbiter(config) && !any)
 		config_report_error(report, config_key_line(config, "arbiter"),
-				    "cluster: arbiter: none answers this node, so its groups would "
-				    "stop as soon as it is alone. Correct the address");
+				    "cluster: no arbiter answers the pings of this node, so "
+				    "its groups would stop when the other node fails. Correct "
+				    "the address in arbiter");
 }

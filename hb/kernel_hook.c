@@ -113,7 +113,10 @@ int kernel_hook_attach(const struct kernel_hook *hook, const struct kernel_progr
 
 	kernel_error_begin(); /* what the query said is no failure */
 	if (r < 0)
-		return fail(hook, r, "cannot replace the filter that has our handle", error);
+		return fail(hook, r,
+			    r == -EEXIST ? "another program has the place of our packet filter"
+					 : "cannot read the packet filters",
+			    error);
 	if (seat.spare) /* of an agent that was killed while it changed places */
 		r = remove_seat(hook, &seat, true);
 	if (r >= 0 && seat.id == programs->id && seat.id && !seat.before)

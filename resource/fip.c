@@ -427,8 +427,8 @@ static void renew(const struct resource_order *order)
 			       clock_boot());
 
 	if (r < 0)
-		log_warning("%s keeps the routes that it had: %s", order->config->name,
-			    strerror(-r));
+		log_warning("cannot change the routes of resource %s: %s. It keeps the old ones",
+			    order->config->name, strerror(-r));
 }
 
 /* The kernel has kept it, and it is looked after again; or it is all the time. */

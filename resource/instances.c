@@ -27,8 +27,9 @@ static int write_mark(struct resources *r, uint16_t index)
 	if (k >= 0)
 		s->mark = mark;
 	else
-		log_warning("cannot note in the run directory what became of %s: %s, ignoring",
-			    resources_at(r, index)->name, strerror(-k));
+		log_warning(
+			"cannot save the state of resource %s in the run directory: %s, ignoring",
+			resources_at(r, index)->name, strerror(-k));
 	return k;
 }
 

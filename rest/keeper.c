@@ -160,7 +160,8 @@ void keeper_gateway_gone(struct keeper *k, const struct gateway_process *was, in
 		return;
 	}
 	if (was->successor) {
-		log_err("cannot reload: the old settings stay in use");
+		log_err("cannot reload: the old settings stay in use. To see why: "
+			"holdfast-rest --check");
 		reload_done(k);
 	}
 	if (ha_time_since(clock_boot(), was->started) >= k->options->pause_max_us)

@@ -213,7 +213,8 @@ void login_ask(struct gateway_process *g, struct login_question *question)
 
 	if (!is_valid(question) || !login) {
 		if (log_ratelimit(&k->malformed, clock_boot().us, &suppressed))
-			log_warning("gateway %d asks what it should not: dropped", (int)g->pid);
+			log_warning("gateway %d sent an invalid request, which is ignored",
+				    (int)g->pid);
 		return;
 	}
 	*login = (struct login){.keeper = k, .gateway = g, .id = question->id};

@@ -324,7 +324,7 @@ static int test_bmc(struct host *host, uint8_t node)
 	r = call(host, 1, SETUP_INTERFACE "TestBmc", json_pack("{s:o}", "bmc", bmc_print(bmc)),
 		 &reply);
 	if (r >= 0 && bmc_parse(json_object_get(reply, "bmc"), bmc) < 0)
-		r = say_why(host->why, SETUP_WHY, -EBADMSG, "%s gave no answer that is understood",
+		r = say_why(host->why, SETUP_WHY, -EBADMSG, "the answer of %s cannot be read",
 			    host->plan.node[1].name);
 	json_decref(reply);
 	return r;
@@ -380,7 +380,8 @@ static int make_config(const struct plan *plan, json_t *files, char why[SETUP_WH
 	if (r < 0 && report)
 		config_report_write(report, SETUP_CONFIG, stderr);
 	if (r < 0)
-		return say_why(why, SETUP_WHY, r, "this makes no cluster that works: see above");
+		return say_why(why, SETUP_WHY, r,
+			       "the configuration of the new cluster has errors: see above");
 	return json_object_set_new(files, SETUP_CONFIG, json_string(text));
 }
 

@@ -33,7 +33,7 @@ static int install(const char *name, const char *text, char why[SETUP_WHY])
 	int r;
 
 	if (!install_takes(name) || !text)
-		return say_why(why, SETUP_WHY, -EINVAL, "the other machine sent a strange file");
+		return say_why(why, SETUP_WHY, -EINVAL, "the other machine sent an invalid file");
 	(void)snprintf(path, sizeof path, SETUP_FOLDER "/%s", name);
 	r = file_replace(path, text, strlen(text));
 	/* Passwords stand elsewhere, and everybody may check what he wants to change. */

@@ -58,7 +58,7 @@ int install_main(int argc, char **argv)
 	if (r < 0)
 		return r == -EINVAL ? CHECK_EXIT_ERRORS : EX_NOINPUT;
 	if (agent_answers(config))
-		log_err("an agent runs on this node: apply it without --offline");
+		log_err("holdfastd runs on this node: apply it without --offline");
 	else
 		whole = keep_managed(path, text);
 	if (whole)

@@ -374,8 +374,8 @@ static void serve_restorer(struct care *v)
 		return;
 	}
 	(void)snprintf(v->pair_problem, sizeof v->pair_problem, "%s: %.50s",
-		       *v->restored ? "it does not get the data of its snapshot"
-				    : "its last whole state is not restored",
+		       *v->restored ? "cannot restore its snapshot"
+				    : "cannot go back to its last complete copy",
 		       v->restorer.end.text);
 	pause_after(v, *v->restored ? STEP_BACK : STEP_RESTORE);
 }

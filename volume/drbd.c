@@ -235,7 +235,7 @@ int drbd_find_metadata(struct work *w)
 		return strncasecmp(w->said, mark, strlen(mark)) == 0;
 	if (r == NO_METADATA || r == 255)
 		return 0;
-	(void)work_fail(w, "cannot look for what is known of the other site");
+	(void)work_fail(w, "cannot read DRBD's record of the other site");
 	return -1;
 }
 
@@ -445,7 +445,7 @@ bool drbd_let_go(struct work *w)
 {
 	return await(w, is_idle, "its disk does not answer: reboot this node") &&
 	       DO(w, "cannot give up its disk", "drbdsetup", "detach", w->v->minor, "--force") &&
-	       await(w, has_no_disk, "its disk does not let go of it") && drbd_go_on(w);
+	       await(w, has_no_disk, "DRBD cannot detach its disk") && drbd_go_on(w);
 }
 
 /* ---- between sites ---- */

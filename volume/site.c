@@ -244,7 +244,7 @@ bool site_is_arranged(const struct volume *v)
 
 static bool remove_lower(struct work *w)
 {
-	return DO(w, "cannot take down what was copied to another site", "dmsetup", "remove",
+	return DO(w, "cannot stop its copying to another site", "dmsetup", "remove",
 		  w->v->lower + strlen(MAPPER));
 }
 

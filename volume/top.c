@@ -234,7 +234,7 @@ int top_hold(struct work *w)
 /* Whoever still has it open gets errors from now on, and never writes to what is started later. */
 static bool take_away(struct work *w)
 {
-	static const char what[] = "its device cannot be taken away from who uses it";
+	static const char what[] = "its device is in use, and cannot be removed";
 	char name[80];
 
 	(void)snprintf(name, sizeof name, "%s-lost-%d", w->v->top, (int)getpid());

@@ -333,9 +333,10 @@ void ctl_site_failover(struct ctl_call *call, json_t *parameters, void *userdata
 		api->failover_call = call;
 	else
 		ctl_refuse(call, r == -EBUSY ? "busy" : "not-ready",
-			   r == -EBUSY ? "another client is just doing that on this node"
-				       : "this node does not use etcd, without which no site fails "
-					 "over by itself");
+			   r == -EBUSY
+				   ? "the same command is under way on this node. Try again later"
+				   : "this node does not use etcd, without which no site fails "
+				     "over by itself");
 }
 
 /* ---- SiteStatus ---- */
@@ -372,8 +373,8 @@ static const char *without_etcd(const struct core_site_info *info)
 	if (info->role == SITE_PASSIVE)
 		return info->pledged_us ? "This site has promised the other one to stay passive"
 					: "The other site may be active";
-	return passive ? "The other site is passive. To go on here by its word: holdfast site "
-			 "promote"
+	return passive ? "The other site confirms that it is passive. To run the "
+			 "groups here: holdfast site promote"
 		       : "Nor does the other site say that it is passive. Make one of the two "
 			 "reachable; if etcd is lost for good, set up a new one";
 }

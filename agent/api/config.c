@@ -326,7 +326,7 @@ void ctl_config_forget(struct ctl_call *call, json_t *, void *userdata)
 	struct api *api = userdata;
 
 	if (apply_agreed(api->apply)) {
-		ctl_refuse(call, "busy", "the cluster is already changing to it");
+		ctl_refuse(call, "busy", "the cluster is already changing to this configuration");
 		return;
 	}
 	apply_forget(api->apply);
@@ -382,8 +382,9 @@ static bool may_change_arbiter(const struct api *api, struct ctl_call *call)
 		    info.state == PEER_LEFT || proof_is_off(info.proof))
 			continue;
 		ctl_refuse(call, "unproven",
-			   "node %s is unreachable, and may still go by the former arbiter. Start "
-			   "it; or, if it has no power: holdfast fence confirm %s",
+			   "node %s is unreachable, and may still use the former "
+			   "arbiter. Start it; or, if it has no power: holdfast fence "
+			   "confirm %s",
 			   config->nodes[n].name, config->nodes[n].name);
 		return false;
 	}

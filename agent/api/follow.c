@@ -297,7 +297,8 @@ static enum outcome look_at_group(struct host *host, struct command *c, ha_time 
 		bool apart = self.mode == NODE_MODE_STOPPED || lasts(c, true, now, APART_US);
 
 		return say(text, apart ? OUTCOME_FAILED : OUTCOME_RUNNING,
-			   apart ? "%s is not in the cluster any more and cannot see how it ends"
+			   apart ? "%s is not in the cluster any more and cannot tell the "
+				   "result of this command"
 				 : "waiting: node %s has no quorum",
 			   node_name(host, host->self));
 	}

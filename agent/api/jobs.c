@@ -312,7 +312,8 @@ void ctl_job_get(struct ctl_call *call, json_t *parameters, void *userdata)
 		answer_waits(jobs, now);
 		return;
 	}
-	ctl_refuse(call, answer_code_to_string(ANSWER_BUSY), "too many clients wait for jobs");
+	ctl_refuse(call, answer_code_to_string(ANSWER_BUSY),
+		   "too many commands wait for a result on this node. Try again later");
 }
 
 bool jobs_gone(struct jobs *jobs, const struct ctl_call *call)

@@ -125,8 +125,10 @@ static void on_applied(uint32_t, const struct proc_end *end, void *userdata)
 	} else if (!is_refusal(end) && ha_time_since(now, first->begun) < PATIENCE_US) {
 		o->at = ha_time_add(now, AGAIN_US);
 	} else {
-		(void)order_refuse(first, "failed", "%s",
-				   end->text[0] ? end->text : "the cluster did not agree to it");
+		(void)order_refuse(
+			first, "failed", "%s",
+			end->text[0] ? end->text
+				     : "the nodes did not accept the change of the configuration");
 		refused(o);
 	}
 	o->api->host->turn(o->api->host);
@@ -250,7 +252,7 @@ void order_enter(struct api *api, struct ctl_call *call, json_t *parameters,
 	if (o->n == ORDERS_MAX) {
 		if (call)
 			ctl_refuse(call, answer_code_to_string(ANSWER_BUSY),
-				   "too many orders wait on this node. Try again later");
+				   "too many commands wait on this node. Try again later");
 		return;
 	}
 	last = &o->order[o->n++];

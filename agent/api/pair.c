@@ -360,8 +360,7 @@ void ctl_pair_complete(struct ctl_call *call, json_t *parameters, void *userdata
 		pairing++;
 	if (pairing == api->pairings + PAIRINGS_MAX)
 		ctl_refuse(call, "busy",
-			   "too many keys are being used on this node. Try again "
-			   "later");
+			   "too many volumes are being paired on this node. Try again later");
 	else /* its site tells of it every few seconds */
 		*pairing = (struct pairing){call, json_incref(parameters),
 					    ha_time_add(clock_boot(), OFFER_US)};

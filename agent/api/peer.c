@@ -83,8 +83,8 @@ int site_take(struct order *order, const struct config *config, struct site_conf
 	if (!name || parse_name(name) < 0 || !uuid || !site_uuid_valid(uuid) ||
 	    take_addresses(said, site) < 0)
 		return order_refuse(order, "bad-value",
-				    "the other cluster says nothing useful of itself. Do both have "
-				    "the same version of Holdfast?");
+				    "the answer of the other cluster cannot be read. Do both "
+				    "have the same version of Holdfast?");
 	same = config_find(config, CONFIG_SITE, name);
 	if (same >= 0 && &config->sites[same] != site)
 		(void)snprintf(site->name, sizeof site->name, "%.20s-%" PRIu32, name, site->id);

@@ -35,14 +35,16 @@ void trial_enter(struct api *api, struct ctl_call *call, json_t *parameters,
 	struct trial *t = api->trials;
 
 	if (command->kind == REQUEST_NODE_STOP && command->target != api->host->self) {
-		ctl_refuse(call, "elsewhere",
-			   "only that node itself can be stopped for as long as a connection");
+		ctl_refuse(
+			call, "elsewhere",
+			"a node can be stopped for a drill only by a command to that node itself");
 		return;
 	}
 	while (t < api->trials + TRIALS_MAX && t->undo)
 		t++;
 	if (t == api->trials + TRIALS_MAX) {
-		ctl_refuse(call, "busy", "other tests are under way on this node. Try again later");
+		ctl_refuse(call, "busy",
+			   "too many drills are under way on this node. Try again later");
 		return;
 	}
 	*t = (struct trial){.undo = undo_of(command),

@@ -540,7 +540,8 @@ enum job_state volume_job_look(struct api *api, const struct job *job, uint8_t *
 		return JOB_SUCCEEDED;
 	if ((job->kind == JOB_VOLUME_RESTORE || config->volumes[i].bytes < job->value) &&
 	    clock_wall_us() > job->began_wall_us + RESIZE_US) {
-		(void)snprintf(why, EVENT_TEXT_SIZE, "the cluster did not agree to it");
+		(void)snprintf(why, EVENT_TEXT_SIZE,
+			       "the nodes did not accept the change of the configuration");
 		return JOB_FAILED;
 	}
 	if (job->kind == JOB_VOLUME_RESTORE)

@@ -147,7 +147,7 @@ void steps_begin(const struct steps *first, struct ctl_call *call, uint8_t kind,
 		free(s);
 		if (call)
 			ctl_refuse(call, answer_code_to_string(ANSWER_BUSY),
-				   "too many orders wait on this node. Try again later");
+				   "too many commands wait on this node. Try again later");
 		return;
 	}
 	s->job = jobs_begin(api, &order);

@@ -102,12 +102,12 @@ static const char *no_successor(const struct apply *a, const struct config *conf
 	if (apply_has_stopped(a->host))
 		return "";
 	if (!getenv("INVOCATION_ID"))
-		return "holdfastd is no service here that would be started again";
+		return "holdfastd has to restart for this, but systemd does not run it here";
 	if (!a->lasts)
 		return "groups would stop: kernel support does not protect all floating IPs here";
 	r = apply_regroups(a->host, config);
 	if (r == -EBUSY)
-		return "the nodes that are up now would be no majority";
+		return "the nodes that are up now would not have a majority of the votes";
 	if (r == -EADDRINUSE)
 		return may_still_run(a->host, apply_removes(a->host, config)) ? APPLY_MAY_STILL_RUN
 									      : NULL;

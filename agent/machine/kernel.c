@@ -401,6 +401,6 @@ bool kernel_holds(const struct kernel_path *k, pid_t process, char why[HB_ERROR_
 		(void)snprintf(why, HB_ERROR_SIZE, "cannot look at its cgroup: %s", strerror(-r));
 	else if (r == 0)
 		(void)snprintf(why, HB_ERROR_SIZE,
-			       "the kernel would not end its traffic with the lease");
+			       "the kernel would not stop its traffic without quorum");
 	return r > 0;
 }

@@ -30,7 +30,8 @@ static void explain_identity(struct relay *relay, const char *identity, size_t s
 		id = strtoul(number, &end, 16);
 	}
 	if (end != number + 8)
-		(void)snprintf(relay->why, sizeof relay->why, "it names no key of this protocol");
+		(void)snprintf(relay->why, sizeof relay->why,
+			       "it is not holdfastd, or of another version");
 	else if (id == relay->channel->settings.secret[0].id)
 		(void)snprintf(relay->why, sizeof relay->why,
 			       "it has our key %08lx, but takes itself or us for another node, or "

@@ -179,6 +179,7 @@ void relay_limit_begun(struct carrier *carrier, const struct place *about)
 	if (n < CHANNEL_HANDSHAKES_MAX)
 		return;
 	channel_say(&carrier->shared->members, LOG_LEVEL_WARNING,
-		    "%s: %s begins more handshakes than it ends", carrier->label, about->address);
+		    "%s: %s opens too many connections without logging in", carrier->label,
+		    about->address);
 	relay_end(carrier, oldest);
 }

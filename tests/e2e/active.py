@@ -298,7 +298,7 @@ def site_without_etcd(_):
             w.boot(w.here, node)
         for node in w.here.names:
             w.here.wait_members(node, w.here.names)
-        says(w.here, 'n1', 'site', 'status', words='To go on here by its word: holdfast site promote')
+        says(w.here, 'n1', 'site', 'status', words='To run the groups here: holdfast site promote')
         check(not w.active(), 'a new life has begun by itself')
         w.here.cli('n1', 'site', 'promote')
         w.wait_active(w.here, 'promote')

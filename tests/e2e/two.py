@@ -391,7 +391,7 @@ def two_other_arbiter(tag):
         c.power_off('n2')
         c.wait('n1 to serve both', lambda: c.where() == {'web': ['n1'], 'db': ['n1']})
         r = apply('10.90.0.99')
-        check(r.returncode == 1 and 'none answers this node' in r.stderr, f'a wrong arbiter: {r}')
+        check(r.returncode == 1 and 'no arbiter answers the pings of this node' in r.stderr, f'a wrong arbiter: {r}')
         r = apply(other)
         check(r.returncode == 1 and 'holdfast fence confirm n2' in r.stderr, f'n2 may go by the former one: {r}')
         check(c.where() == {'web': ['n1'], 'db': ['n1']}, 'all goes on')

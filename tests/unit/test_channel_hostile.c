@@ -306,7 +306,7 @@ static void test_half_open(void **state)
 	say(&c, "open 1 view 5\n", 14);
 	expect_reply(&c, "ok\n");
 	tls_done(&c);
-	wait_for_log(w, "begins more handshakes than it ends");
+	wait_for_log(w, "opens too many connections without logging in");
 	for (size_t i = 0; i < sizeof fd / sizeof *fd; i++)
 		expect_closed(fd[i]);
 }

@@ -349,7 +349,7 @@ static void test_serve(void **state)
 	assert_string_equal(say("login first wrong"), "0");
 	assert_string_equal(say("noise"), "");
 	assert_string_equal(say("login first " PASSWORD), "7"); /* none of the noise is answered */
-	assert_true(logged("asks what it should not: dropped"));
+	assert_true(logged("sent an invalid request, which is ignored"));
 	assert_false(logged(PASSWORD));
 	stop(keeper);
 	await_notification("STOPPING=1");
