@@ -1,7 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """holdfast-notify(7) on every node: one message for one incident, and one when it is over."""
+import http.server
 import json
 import os
+import subprocess
+import tempfile
+import threading
 import time
 
 from groups import Services, group
@@ -77,4 +81,34 @@ def incidents(tag):
         return f'3 nodes, 2 messages by {teller}'
 
 
-ALL = [incidents]
+def notify_examples(_):
+    """Those of the package: curl brings the message to a web server, a stand-in for mail gets it, and each names the package that it lacks."""
+    message, got = '{"state": "problem"}', []
+
+    class Hook(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            got.append(self.rfile.read(int(self.headers['Content-Length'])).decode())
+            self.send_response_only(204 if self.path == '/hook' else 500)
+            self.end_headers()
+
+    def run(name, **env):
+        told = {'HOLDFAST_CLUSTER': 'front', 'HOLDFAST_STATE': 'over', 'HOLDFAST_TEXT': 'a $b', 'HOLDFAST_REASONS': 'a $b\nc'}
+        return subprocess.run(['/bin/sh', f'{TOP}/packaging/examples/notify-{name}'], input=message, env=told | env, text=True, capture_output=True,
+                              check=False)
+    with tempfile.TemporaryDirectory() as folder, http.server.HTTPServer(('127.0.0.1', 0), Hook) as server:
+        for name, package in (('mail', 'bsd-mailx'), ('webhook', 'curl')):
+            said = run(name, PATH=folder)
+            check(said.returncode and f'apt install {package}' in said.stderr, f'without its program: {said}')
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        codes = [run('webhook', PATH=os.environ['PATH'], URL=f'http://127.0.0.1:{server.server_port}/{path}').returncode for path in ('hook', 'broken')]
+        server.shutdown()
+        check(got == [message] * 2 and codes[0] == 0 and codes[1], f'the server got {got}, and it ended with {codes}')
+        with open(f'{folder}/mail', 'w', encoding='ascii') as f:
+            f.write('#!/bin/sh\nprintf "%s|" "$@"; exec /bin/cat\n')
+        os.chmod(f.name, 0o755)
+        said = run('mail', PATH=folder).stdout
+        check(said.startswith('-s|front: over: a $b|root|a $b\nc\n'), f'the mail: {said}')
+    return 'by webhook and by mail'
+
+
+ALL = [incidents, notify_examples]
