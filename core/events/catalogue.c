@@ -141,7 +141,8 @@ static const struct event_info rows[] = {
 	 "decided for another node}{text}",
 	 "Half of the cluster has no quorum without this vote, and stops its groups."},
 	{EVENT_DISK_LET_GO, EVENT_INFO, "disk-let-go", {NULL},
-	 "{origin} does not need the vote of the quorum disk any more{text}",
+	 "{origin} does not need the vote of the quorum disk any more{text}. Nothing is to be "
+	 "done",
 	 "A majority of the cluster is connected again, or the other half can run the groups and "
 	 "this one cannot."},
 	{EVENT_DISK_SEEN, EVENT_WARNING, "disk-seen", {NULL},
@@ -234,7 +235,8 @@ static const struct event_info rows[] = {
 	 "until it is started again",
 	 "It runs no groups and will not until it starts again. It needs no fencing."},
 	{EVENT_NODE_POWER, EVENT_NOTICE, "node-power", {"0 nothing, 1 shutdown, 2 reboot"},
-	 "node {node} has stopped cleanly and {0?stays on|shuts down|reboots} now{text}",
+	 "Holdfast has stopped cleanly on node {node}, and the machine {0?stays on|shuts down "
+	 "now|reboots now}{text}",
 	 "The end of 'holdfast server shutdown' or 'server reboot'. The node needs no fencing."},
 	{EVENT_NODE_STALLED, EVENT_WARNING, "node-stalled",
 	 {"time since the last heartbeat", "stall_timeout", "number of groups that it runs"},
@@ -384,9 +386,9 @@ static const struct event_info rows[] = {
 	 "The cluster was split into equal halves."},
 	{EVENT_LEASE_BY_HALF, EVENT_NOTICE, "lease-by-half",
 	 {"1 with half of the cluster, 2 alone with an arbiter, 0 the end of it"},
-	 "{origin} {0?is in contact with enough nodes again|keeps its groups running: the other "
-	 "half of the cluster must not run them|keeps its groups running: the other node must not "
-	 "run them}{text}",
+	 "{origin} {0?is in contact with enough nodes again|has lost half of the cluster|has "
+	 "lost the other node}{0?|, and keeps its groups running|, and keeps its groups "
+	 "running}{0?|. That half cannot start them|. That node cannot start them}{text}",
 	 "With takeover = \"fence\" the other half has to fence this node before it takes over. "
 	 "With an arbiter it takes over only floating IPs that nobody answers for. With a quorum "
 	 "disk this node has the vote of the disk, and the other half has none."},
@@ -571,8 +573,9 @@ static const struct event_info rows[] = {
 	 "configuration sets this action for that case."},
 	{EVENT_FINAL_SUPPRESSED, EVENT_ERROR, "final-suppressed",
 	 {"final action", "monitor, 65535 for none", "other members, mask"},
-	 "{node} leaves out the final action '{0final}', since no other node is healthy (resource: "
-	 "{resource}, monitor: {1monitor}){text}. Repair what has failed there",
+	 "{node} does not carry out the final action '{0final}' after a failure, since no other "
+	 "node could take over (resource: {resource}, monitor: {1monitor}){text}. Repair what "
+	 "has failed there",
 	 "The action would stop the last node that can run the service."},
 	{EVENT_FINAL_IMPOSSIBLE, EVENT_ERROR, "final-impossible",
 	 {"final action", "monitor, 65535 for none"},
@@ -592,7 +595,7 @@ static const struct event_info rows[] = {
 	 "to another cgroup. The resource is left alone; an agent is asked again."},
 	{EVENT_RESOURCE_FOUND, EVENT_WARNING, "resource-found", {"operation", "time it took"},
 	 "resource {resource} of group {group} is running on {node}, but Holdfast did not start it "
-	 "there{text}. Holdfast stops it, unless the group is to run on {node}. Mostly the system "
+	 "there{text}. Holdfast stops it, unless the group is to run on {node}. Usually the system "
 	 "starts it at boot: disable that",
 	 "Mostly systemd started a unit at boot because its package enabled it, or somebody "
 	 "started it by hand, or added a floating IP to this node. If the group is to run on this "
@@ -836,8 +839,8 @@ static const struct event_info rows[] = {
 	 "Everything has been copied. What is written is copied from now on."},
 	{EVENT_PAIR_COPYING, EVENT_NOTICE, "pair-copying",
 	 {"volume", "state", "time until which the copy is complete", "it can be used"},
-	 "volume {0volume} is being copied to the site that has the older data (the site of "
-	 "{origin} and{named})",
+	 "volume {0volume} is being copied between the site of {origin} and site{named}, to the "
+	 "one that has older data. That copy is incomplete until then",
 	 "The copy lacks data, for example after an interruption. 'holdfast volume list' shows how "
 	 "far it is."},
 	{EVENT_PAIR_BEHIND, EVENT_WARNING, "pair-behind",
@@ -848,8 +851,8 @@ static const struct event_info rows[] = {
 	 "Copying starts again by itself, or after 'holdfast volume resume' if it was paused."},
 	{EVENT_PAIR_SWITCHING, EVENT_NOTICE, "pair-switching",
 	 {"volume", "state", "time until which the copy is complete", "it can be used"},
-	 "volume {0volume} is being moved to the other site (the site of {origin} and{named}). "
-	 "What uses it is stopped for that time",
+	 "volume {0volume} is being switched between the site of {origin} and site{named}: what "
+	 "uses it stops at the one, and starts at the other. To see where: holdfast volume list",
 	 "By 'holdfast volume switch'. What uses the volume is stopped at one site, and started at "
 	 "the other one when that has all data."},
 	{EVENT_PAIR_SPLIT, EVENT_ERROR, "pair-split",
@@ -915,8 +918,9 @@ static const struct event_info rows[] = {
 	 "etcd answers {origin} again{text}",
 	 "The end of etcd-lost."},
 	{EVENT_ETCD_ENDED, EVENT_WARNING, "etcd-ended", {"pause before the next start"},
-	 "{origin} cannot ask etcd: the program for that has ended{text}. It is started again in "
-	 "{0time}. Services are not affected",
+	 "{origin} cannot ask etcd which site is active: the program for that has ended{text}. "
+	 "It is started again in {0time}. Services keep running, and nothing is to be done "
+	 "unless this repeats",
 	 "The process that asks etcd has ended. It is started again."},
 	{EVENT_SITE_BY_WORD, EVENT_WARNING, "site-by-word", {NULL},
 	 "{origin} keeps running the groups that only one site may run, without etcd: the other "

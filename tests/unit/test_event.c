@@ -223,7 +223,7 @@ static const struct format_case text_cases[] = {
 	 "(resource: web-ip, monitor: none). Repair what has failed there",
 	 NULL},
 	{{.id = EVENT_NODE_POWER, .node = 2, .arg = {POWER_REBOOT}},
-	 "node n3 has stopped cleanly and reboots now",
+	 "Holdfast has stopped cleanly on node n3, and the machine reboots now",
 	 NULL},
 	{{.id = EVENT_GROUP_BLOCKED, .arg = {GROUP_BLOCK_WAIT_FAILED}},
 	 "group web is not started: a group that must be online first was not in time. To start "
