@@ -171,6 +171,14 @@ static void end_left(struct agent *agent)
 				    AGENT_EXIT_OK); /* fails only if it has ended */
 }
 
+static void allow_copy(struct agent *agent, const struct core_action *action)
+{
+	if (action->volume.volume < agent->host.config->n_volumes)
+		volumes_allow(agent->volumes, action);
+	else
+		databases_allow(agent->databases, action);
+}
+
 static void carry_out(struct agent *agent, const struct core_action *action, ha_time now)
 {
 	switch (action->type) {
@@ -227,10 +235,7 @@ static void carry_out(struct agent *agent, const struct core_action *action, ha_
 		apply_action(agent->apply, action);
 		break;
 	case CORE_ACTION_VOLUME:
-		if (action->volume.volume < agent->host.config->n_volumes)
-			volumes_allow(agent->volumes, action);
-		else
-			databases_allow(agent->databases, action);
+		allow_copy(agent, action);
 		break;
 	case CORE_ACTION_FENCE:
 	case CORE_ACTION_FENCE_CANCEL:

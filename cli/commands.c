@@ -586,8 +586,8 @@ const struct cli_command cli_commands[] = {
 	 changeover_options, cli_changeover, NULL},
 	{"postgres create", "[NAME]", 0, 1,
 	 "give the PostgreSQL of this node a synchronous standby and a floating IP",
-	 "NAME is that of the group and the database (default: db). The server restarts once. Shows\n"
-	 "progress until the standby is complete. If it is interrupted, run it again.",
+	 "NAME is that of the group and the database (default: db). The server restarts once.\n"
+	 "Shows progress until the standby is complete. If it is interrupted, run it again.",
 	 postgres_options, cli_postgres_create, NULL},
 	{"postgres list", "[NAME]", 0, 1, "list the databases, their primaries and standbys", NULL,
 	 NULL, cli_list, &cli_databases},

@@ -157,16 +157,15 @@ static char *write_group(const struct plan *plan)
 		return NULL;
 	if (plan->port != 5432)
 		(void)snprintf(port, sizeof port, " port = %u;", (unsigned int)plan->port);
-	if (asprintf(
-		    &text,
-		    "{ name = \"%1$s\"; nodes = [ \"%2$s\", \"%3$s\" ];\n"
-		    "\t  resources = (\n"
-		    "\t\t{ type = \"postgres\"; name = \"%1$s\"; data_directory = \"%4$s\";%5$s%8$s id "
-		    "= %6$u; },\n"
-		    "\t\t{ type = \"fip\"; name = \"%1$s-ip\"; address = \"%7$s\"; depends = "
-		    "\"%1$s\"; } ); }",
-		    plan->name, plan->self, plan->standby, plan->data, port, id % 1000000000U,
-		    plan->address, plan->user) < 0)
+	if (asprintf(&text,
+		     "{ name = \"%1$s\"; nodes = [ \"%2$s\", \"%3$s\" ];\n"
+		     "\t  resources = (\n"
+		     "\t\t{ type = \"postgres\"; name = \"%1$s\"; "
+		     "data_directory = \"%4$s\";%5$s%8$s id = %6$u; },\n"
+		     "\t\t{ type = \"fip\"; name = \"%1$s-ip\"; address = \"%7$s\"; depends = "
+		     "\"%1$s\"; } ); }",
+		     plan->name, plan->self, plan->standby, plan->data, port, id % 1000000000U,
+		     plan->address, plan->user) < 0)
 		return NULL;
 	return text;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The lists of nodes and groups in a file that people have written: all else stays as it is, comments too. */
+/* The lists of nodes and groups in a file that people have written: all else stays as it is,
+ * comments too. */
 #include "config/internal.h"
 
 #include <ctype.h>

@@ -153,8 +153,8 @@ static void add_blocked(const struct verdict_facts *f, const struct verdict_volu
 		verdict_worse(
 			v, VERDICT_DOWN,
 			"%s %s: no node remembers which copy is the newest. It is used "
-			"again when its copies %s. To use one as it is: holdfast %s promote %s NODE "
-			"--accept-data-loss",
+			"again when its copies %s. To use one as it is: holdfast %s promote %s "
+			"NODE --accept-data-loss",
 			verdict_noun(volume), volume->name,
 			volume->database ? "turn out to be the same"
 					 : "have been compared, which they do by themselves",

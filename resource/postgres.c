@@ -35,7 +35,7 @@ static const struct config_key keys[] = {
 	 .help = "tells this pair from a former one of the same name"},
 	{KEY("standby_timeout", duration), OWN(postgres_own, standby_timeout_us), .live = true,
 	 .min = MS(500), .max = HOURS(1), .fallback = "3s",
-	 .help = "how long commits wait for a standby that takes nothing, though its node is there"},
+	 .help = "how long commits wait for a standby that hangs, though its node is there"},
 	RESOURCE_LIMITS(SECONDS(15), HOURS(24), "30m"),
 	{.name = NULL},
 };

@@ -22,7 +22,7 @@ void databases_reload(struct databases *databases);
 
 /* CORE_ACTION_VOLUME, of what is a database. */
 void databases_allow(struct databases *databases, const struct core_action *action);
-/* When the core has been stepped: finds keepers that have begun, and tells them what has changed. */
+/* After steps of the core: finds keepers that have begun, and tells them what has changed. */
 void databases_settle(struct databases *databases, ha_time now);
 
 /* What the keeper here has said last, by the id of the database; NULL: nothing. */

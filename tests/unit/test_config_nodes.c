@@ -101,6 +101,22 @@ static void test_removed_text(void **state)
 		assert_null(config_remove_node(none[i], "n2"));
 }
 
+static void test_one_more_group(void **)
+{
+	static const char *const cases[][2] = {
+		{"groups = ( {a=1;} # )\n);", "groups = ( {a=1;},\n\tNEW # )\n);"},
+		{"nodes = ( {} ); groups = ();", "nodes = ( {} ); groups = (\n\tNEW);"},
+		{"nodes = ( {} );\nmanaged = {};\n",
+		 "nodes = ( {} );\n\ngroups = (\n\tNEW\n);\nmanaged = {};\n"},
+	};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		_cleanup_free_ char *next = config_add_group(cases[i][0], "NEW");
+
+		assert_string_equal(next, cases[i][1]);
+	}
+}
+
 /* It has a number, and nothing else. */
 static void test_removed(void **state)
 {
@@ -157,9 +173,8 @@ static void test_removed_refusals(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_added_node),
-		cmocka_unit_test(test_removed_text),
-		cmocka_unit_test(test_removed),
+		cmocka_unit_test(test_added_node),	 cmocka_unit_test(test_removed_text),
+		cmocka_unit_test(test_one_more_group),	 cmocka_unit_test(test_removed),
 		cmocka_unit_test(test_removed_refusals),
 	};
 

@@ -3,10 +3,12 @@
 #include "postgres/jobs.h"
 #include "postgres/primary.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 
 #include <cmocka.h>
@@ -272,6 +274,46 @@ static void test_lines_of_people_stay(void **)
 				    "host all all all reject\nlocal all all peer\n");
 }
 
+/* ---- between agent and keeper ---- */
+
+static void test_messages(void **)
+{
+	const struct postgres_leave leave = {.other = "n2",
+					     .theirs = {"10.0.0.2", "fd00::2"},
+					     .ours = {"10.0.0.1"},
+					     .secret = "00ff",
+					     .chosen = UINT32_MAX,
+					     .go_on = true};
+	struct postgres_report report = {
+		.copy = COPY_OLD, .behind_bytes = -1, .problem = "two\nlines"};
+	char folder[] = "/tmp/holdfast-test-XXXXXX";
+	_cleanup_close_ int listener = -1, agent = -1, keeper = -1;
+	struct postgres_leave heard;
+	json_t *json = NULL;
+
+	assert_true(mkdtemp(folder) && chdir(folder) == 0 && mkdir(POSTGRES_FOLDER, 0700) == 0);
+	assert_int_equal(postgres_connect(folder, "db"), -ENOENT);
+	listener = postgres_listen(folder, "db");
+	agent = postgres_connect(folder, "db");
+	keeper = accept(listener, NULL, NULL);
+	assert_int_equal(postgres_receive(keeper, &json), -EAGAIN);
+	assert_int_equal(postgres_send(agent, postgres_leave_to_json(&leave)), 0);
+	assert_int_equal(postgres_receive(keeper, &json), 0);
+	assert_int_equal(postgres_report_from_json(json, &report), -EINVAL);
+	assert_int_equal(postgres_leave_from_json(json, &heard), 0);
+	assert_true(heard.go_on && !heard.old && heard.chosen == UINT32_MAX);
+	assert_string_equal(heard.theirs[1], "fd00::2");
+	json_decref(json);
+	assert_int_equal(postgres_send(keeper, postgres_report_to_json(&report)), 0);
+	(void)close(TAKE_FD(keeper));
+	assert_int_equal(postgres_receive(agent, &json), 0);
+	assert_int_equal(postgres_report_from_json(json, &report), 0);
+	assert_string_equal(report.problem, "two?lines");
+	json_decref(json);
+	assert_int_equal(postgres_receive(agent, &json), -ECONNRESET);
+	assert_true(data_remove(&(struct data){.path = folder}) == 0 && rmdir(folder) == 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -280,6 +322,7 @@ int main(void)
 		cmocka_unit_test(test_what_a_standby_needs),
 		cmocka_unit_test(test_note),
 		cmocka_unit_test(test_lines_of_people_stay),
+		cmocka_unit_test(test_messages),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
