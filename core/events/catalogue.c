@@ -39,8 +39,9 @@ static const struct event_info rows[] = {
 	 "LimitMEMLOCK=infinity in its systemd unit",
 	 "The system refused to lock the memory."},
 	{EVENT_CLEANED_LEFTOVER, EVENT_NOTICE, "cleaned-leftover", {NULL},
-	 "{origin} stopped resource {resource} of group {group}, which was left running by a "
-	 "former holdfastd{text}. The group is started where it belongs",
+	 "{origin} stopped resource {resource} of group {group}, which an earlier run of "
+	 "holdfastd had left running{text}. Holdfast starts the group on the node where it "
+	 "should run",
 	 "holdfastd had ended without stopping the resource. It is stopped before the node joins."},
 	{EVENT_UNSAFE_CONFIG, EVENT_WARNING, "unsafe-config", {NULL},
 	 "the configuration accepts a risk{text}",
@@ -132,7 +133,8 @@ static const struct event_info rows[] = {
 	 "{origin} can use the quorum disk again{text}",
 	 "The end of disk-lost."},
 	{EVENT_DISK_HELD, EVENT_NOTICE, "disk-held", {"nodes"},
-	 "the quorum disk has decided for {origin}, which runs the groups without {0nodes}{text}",
+	 "{origin} has won the vote of the quorum disk and runs the groups. The cluster "
+	 "continues without {0nodes}{text}",
 	 "Half of the cluster is unreachable. The half with this vote has quorum and runs the "
 	 "groups."},
 	{EVENT_DISK_HOLD_LOST, EVENT_ERROR, "disk-hold-lost",
@@ -164,8 +166,8 @@ static const struct event_info rows[] = {
 	 "disk to restart{text}",
 	 "The node is unreachable, and may still run a group that is needed here."},
 	{EVENT_DISK_ORDER, EVENT_ERROR, "disk-order", {"action", "incarnation"},
-	 "{origin} goes down ({0final}): {node} cannot reach it, and has ordered that through the "
-	 "quorum disk{text}. Check the network between them",
+	 "{origin} takes itself down ({0final}) on the order of {node}, which cannot reach it "
+	 "and sent the order through the quorum disk{text}. Check the network between the two",
 	 "The rest of the cluster cannot reach this node, and needs its groups."},
 	{EVENT_DISK_OTHER, EVENT_ERROR, "disk-other", {NULL},
 	 "{origin} and {node} do not use the same quorum disk: one of them has a copy, such as a "
@@ -253,8 +255,8 @@ static const struct event_info rows[] = {
 	 "failed{text}. Its groups are taken over as soon as that is safe",
 	 "stall_timeout is over. node-silent follows."},
 	{EVENT_KERNEL_UP, EVENT_NOTICE, "kernel-up", {"link", "round trip"},
-	 "node {node} is protected against a hang of holdfastd: its kernel answers on link "
-	 "{0link}{text}",
+	 "if holdfastd hangs on node {node}, the others can still tell that the machine runs: "
+	 "its kernel answers on link {0link}{text}. Nothing is to be done",
 	 "The node can now answer heartbeats even if holdfastd hangs."},
 	{EVENT_KERNEL_DOWN, EVENT_WARNING, "kernel-down", {"link", "time since the last answer"},
 	 "node {node} or network link {0link} to it has failed: not even its kernel has answered "
@@ -322,9 +324,10 @@ static const struct event_info rows[] = {
 	 "Kernel support answered the heartbeats meanwhile."},
 	{EVENT_ADDRESS_ANSWERED, EVENT_ERROR, "address-answered",
 	 {"0 the group does not run here, 1 it is kept here, 2 it is stopped here"},
-	 "{origin} {0?does not start|keeps running|stops} group {group}: another machine has one "
-	 "of its floating IPs{text}. If that is a node that runs the group, all is well. Otherwise "
-	 "remove the address there",
+	 "another machine has a floating IP of group {group}. {origin} {0?does not start the "
+	 "group|keeps the group running all the same|stops the group}{text}. If that machine is "
+	 "a node that runs the group, nothing is to be done. Otherwise remove the address from "
+	 "it",
 	 "Mostly that is the other node, which still runs the group, but is unreachable or has a "
 	 "different configuration. Only a notice if the group stays stopped."},
 	/* ---- fencing and of the watchdog (docs/fencing.md) ---- */
@@ -367,8 +370,9 @@ static const struct event_info rows[] = {
 	 "A device may already have cut the power."},
 	{EVENT_FENCE_ON, EVENT_NOTICE, "fence-on",
 	 {"0 under way, 1 done, 2 failed; of storage: 3 done, 4 failed", "level, from 1"},
-	 "node {node} {0?is being switched on again|was switched on again|could not be switched on "
-	 "again|can write to its disks again|is cut off from its disks and cannot end that}{text}",
+	 "node {node} {0?is being switched on again|was switched on again|could not be switched "
+	 "on again|can write to its disks again|is cut off from its disks and cannot restore its"
+	 " own access}{text}",
 	 "After fencing with action = \"reboot\", or by a device that cuts off storage. A warning "
 	 "if it failed."},
 	{EVENT_FENCE_BY_PERSON, EVENT_WARNING, "fence-by-person", {"incarnation", "request number"},
@@ -382,13 +386,15 @@ static const struct event_info rows[] = {
 	 "Reported when the result of the periodic check changes. An error if no device responds, "
 	 "a notice if all do."},
 	{EVENT_VOTES_WAIVED, EVENT_NOTICE, "votes-waived", {"reason, as in proof", "incarnation"},
-	 "the remaining half of the cluster may run the groups without node {node}: {0proof}{text}",
+	 "the remaining half of the cluster is now allowed to run the groups without node "
+	 "{node}: {0proof}{text}",
 	 "The cluster was split into equal halves."},
 	{EVENT_LEASE_BY_HALF, EVENT_NOTICE, "lease-by-half",
 	 {"1 with half of the cluster, 2 alone with an arbiter, 0 the end of it"},
-	 "{origin} {0?is in contact with enough nodes again|has lost half of the cluster|has "
-	 "lost the other node}{0?|, and keeps its groups running|, and keeps its groups "
-	 "running}{0?|. That half cannot start them|. That node cannot start them}{text}",
+	 "{origin} {0?is in contact with enough nodes again|keeps its groups running, although "
+	 "it has lost half of the cluster|keeps its groups running, although it has lost the "
+	 "other node}{0?|. That half cannot start them a second time|. That node cannot start "
+	 "them a second time}{text}",
 	 "With takeover = \"fence\" the other half has to fence this node before it takes over. "
 	 "With an arbiter it takes over only floating IPs that nobody answers for. With a quorum "
 	 "disk this node has the vote of the disk, and the other half has none."},
@@ -405,7 +411,8 @@ static const struct event_info rows[] = {
 	 "hangs for {0time}{text}",
 	 "The text names the device."},
 	{EVENT_WATCHDOG_REFUSED, EVENT_WARNING, "watchdog-refused", {NULL},
-	 "{origin} has no working watchdog{text}. If the node hangs, only fencing can reset it",
+	 "{origin} has no working watchdog{text}. Services are not affected, but should the node"
+	 " ever hang, only fencing can reset it",
 	 "The device is missing, in use by another program or not suitable."},
 	{EVENT_WATCHDOG_SILENT, EVENT_ERROR, "watchdog-silent", {"time until the reset"},
 	 "the watchdog will reset {origin} in {0time}: the node lost quorum and a group has not "
@@ -573,9 +580,9 @@ static const struct event_info rows[] = {
 	 "configuration sets this action for that case."},
 	{EVENT_FINAL_SUPPRESSED, EVENT_ERROR, "final-suppressed",
 	 {"final action", "monitor, 65535 for none", "other members, mask"},
-	 "{node} does not carry out the final action '{0final}' after a failure, since no other "
-	 "node could take over (resource: {resource}, monitor: {1monitor}){text}. Repair what "
-	 "has failed there",
+	 "a failure on {node} needs your repair (resource: {resource}, monitor: "
+	 "{1monitor}){text}. The final action '{0final}' is not carried out, since no other node"
+	 " could take over",
 	 "The action would stop the last node that can run the service."},
 	{EVENT_FINAL_IMPOSSIBLE, EVENT_ERROR, "final-impossible",
 	 {"final action", "monitor, 65535 for none"},
@@ -621,9 +628,9 @@ static const struct event_info rows[] = {
 	 "take part again."},
 	/* ---- commands, configuration and monitors ---- */
 	{EVENT_DISK_IN_USE, EVENT_ERROR, "disk-in-use", {"operation", "time it took"},
-	 "{node} uses disk {resource} of group {group}, but not by Holdfast. Until that ends the "
-	 "group starts on no other node, since two that write to it destroy its data. To free it "
-	 "there{text}",
+	 "disk {resource} of group {group} is in use on {node}, outside Holdfast's control. "
+	 "Until that ends the group starts on no other node, since two that write to it destroy "
+	 "its data. To free it there{text}",
 	 "Somebody has mounted it there, or /etc/fstab has. Two nodes that write to one file "
 	 "system destroy it. The group stays where it runs, but starts on no other node until the "
 	 "disk is free there: unmount it. If it was mounted on two nodes, then stop the group and "
@@ -638,8 +645,8 @@ static const struct event_info rows[] = {
 	 "resource {resource} of group {group} does not run on {node} any more{text}",
 	 "It runs on all nodes of its group (everywhere), and was stopped with the group or node."},
 	{EVENT_INSTANCE_FAILED, EVENT_WARNING, "instance-failed", {NULL},
-	 "resource {resource} of group {group} does not run as it should on {node}{text}. Holdfast "
-	 "tries again, at most 5 minutes later",
+	 "resource {resource} of group {group} has failed on {node}, or did not start or stop "
+	 "there{text}. The group stays where it is. Holdfast tries again within 5 minutes",
 	 "It runs on all nodes of its group (everywhere). On this one it did not start or stop, or "
 	 "ended by itself. The group stays where it is."},
 	{EVENT_REQUEST_RECEIVED, EVENT_NOTICE, "request-received",
@@ -706,8 +713,8 @@ static const struct event_info rows[] = {
 	 "done",
 	 "Only if all repeated checks fail is it an error."},
 	{EVENT_MONITOR_ERROR, EVENT_ERROR, "monitor-error", {"monitor", "status before"},
-	 "what monitor {0monitor} checks on {node} has failed{text}. If the monitor has a "
-	 "recovery, that begins now",
+	 "monitor {0monitor} reports a failure on {node}{text}. If a recovery is configured for "
+	 "it, that begins now",
 	 "All repeated checks have failed, and the recovery of the monitor begins. Reported again "
 	 "if checks still fail after it."},
 	{EVENT_MONITOR_STARTED, EVENT_INFO, "monitor-started", {"monitor"},
@@ -742,9 +749,10 @@ static const struct event_info rows[] = {
 	{EVENT_MONITOR_SCRIPT, EVENT_NOTICE, "monitor-script",
 	 {"monitor", "step: 0 restart, 1 failover, 2 final action",
 	  "0 started, 1 ended, 2 failed or too slow"},
-	 "what monitor {0monitor} checks on {node} has failed, and its {1?restart|failover|final "
-	 "action} {2?follows when the program set to run first has ended|follows now: the program "
-	 "set to run first has ended|follows now: the program set to run first has failed}{text}",
+	 "monitor {0monitor} reports a failure on {node}{text}. The {1?restart|failover|final "
+	 "action} {2?has not begun yet|begins now|begins anyway}: the program configured as "
+	 "{1?before_restart|before_failover|before_final} {2?must finish first|has finished|has "
+	 "failed}",
 	 "The recovery continues, however the program ends."},
 	{EVENT_MONITOR_SKIPPED, EVENT_NOTICE, "monitor-skipped",
 	 {"monitor",
@@ -803,7 +811,7 @@ static const struct event_info rows[] = {
 	 "The link that was used before has failed, a better one works again, or copy_link was "
 	 "changed. Writes wait for a moment."},
 	{EVENT_VOLUME_BACK, EVENT_NOTICE, "volume-back", {"volume"},
-	 "volume {0volume} has the data of its snapshot back{text}",
+	 "volume {0volume} was rolled back: it has the data of its snapshot now{text}",
 	 "By 'holdfast volume restore', on all copies. What uses the volume can start now."},
 	{EVENT_VOLUMES_ENDED, EVENT_WARNING, "volumes-ended", {"pause before the next start"},
 	 "{origin} cannot change or repair its volumes: the program that does it has ended{text}. "
@@ -839,8 +847,8 @@ static const struct event_info rows[] = {
 	 "Everything has been copied. What is written is copied from now on."},
 	{EVENT_PAIR_COPYING, EVENT_NOTICE, "pair-copying",
 	 {"volume", "state", "time until which the copy is complete", "it can be used"},
-	 "volume {0volume} is being copied between the site of {origin} and site{named}, to the "
-	 "one that has older data. That copy is incomplete until then",
+	 "volume {0volume} is being copied between the site of {origin} and site{named}, from "
+	 "the newer copy to the older. The older one is incomplete until that has finished",
 	 "The copy lacks data, for example after an interruption. 'holdfast volume list' shows how "
 	 "far it is."},
 	{EVENT_PAIR_BEHIND, EVENT_WARNING, "pair-behind",
@@ -870,8 +878,8 @@ static const struct event_info rows[] = {
 	 "volume {0volume} is now used at site{named}, and no longer at that of {origin}",
 	 "This site has the copy from now on. Programs that use the volume run there, not here."},
 	{EVENT_PAIR_FORCED, EVENT_WARNING, "pair-forced", {"volume"},
-	 "volume {0volume} is now used at the site of {origin}, without the consent of{named}. "
-	 "What was written there last may be missing",
+	 "volume {0volume} may lack the latest writes made at site{named}: it is now used at the"
+	 " site of {origin}, without the other site's consent",
 	 "By 'holdfast volume switch --accept-data-loss'. What the other site had not sent yet is "
 	 "missing. If that site uses the volume too, 'holdfast volume heal' has to tell which data "
 	 "are kept."},
@@ -939,8 +947,9 @@ static const struct event_info rows[] = {
 	 "The end of database-alone."},
 	{EVENT_DATABASE_CHOSEN, EVENT_WARNING, "database-chosen",
 	 {"its number among the volumes", "command number"},
-	 "database {resource} uses the data on {node} from now on, by command{text}. Those on the "
-	 "other node are kept under another name, and replaced by a copy",
+	 "by command, database {resource} uses the data on {node} from now on{text}. The other "
+	 "node's data are kept under another name, and that node gets a copy of the data on "
+	 "{node}",
 	 "By 'holdfast postgres create' or 'holdfast postgres promote'."},
 	{EVENT_DATABASE_WAITS, EVENT_ERROR, "database-waits",
 	 {"its number among the volumes", "for how long"},

@@ -192,8 +192,8 @@ static const struct format_case text_cases[] = {
 	 "monitor cpu restarts every group on n1, restart 0 of 0",
 	 NULL},
 	{{.id = EVENT_MONITOR_SCRIPT, .node = 1, .arg = {0, 2, 1}},
-	 "what monitor cpu checks on n2 has failed, and its final action follows now: the program "
-	 "set to run first has ended",
+	 "monitor cpu reports a failure on n2. The final action begins now: the program "
+	 "configured as before_final has finished",
 	 NULL},
 	{{.id = EVENT_MONITOR_SCRIPT, .node = 1, .arg = {0, 0, UINT64_MAX}, .text = "exit 1"},
 	 "what monitor cpu checks on n2 has failed, and its restart follows now: the program set "
@@ -301,7 +301,8 @@ static const struct format_case text_cases[] = {
 	 "still do it. Checked from n3",
 	 NULL},
 	{{.id = EVENT_VOTES_WAIVED, .node = 1, .arg = {PROOF_FENCED, 7}},
-	 "the remaining half of the cluster may run the groups without node n2: it is confirmed "
+	 "the remaining half of the cluster is now allowed to run the groups without node n2: "
+	 "it is confirmed "
 	 "off",
 	 NULL},
 	{{.id = EVENT_QUORUM_LOSS, .arg = {FINAL_REBOOT}},
