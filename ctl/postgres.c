@@ -111,7 +111,7 @@ int postgres_report_from_json(const json_t *json, struct postgres_report *ret)
 					.ahead = ahead,
 					.behind_bytes = behind};
 	(void)snprintf(ret->other, sizeof ret->other, "%s", other);
-	for (size_t i = 0; problem[i] && i < sizeof ret->problem - 1; i++) /* a line of the log */
+	for (size_t i = 0; i < sizeof ret->problem - 1 && problem[i]; i++) /* a line of the log */
 		ret->problem[i] = (char)(problem[i] < ' ' || problem[i] > '~' ? '?' : problem[i]);
 	return 0;
 }

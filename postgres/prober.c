@@ -19,21 +19,19 @@ static const char question[] =
 	"CASE WHEN r THEN pg_is_wal_replay_paused() END FROM pg_is_in_recovery() r";
 enum { AT_END, STANDBY, OWN, THEIRS, WAITS, DURABLE, PAUSED, COLUMNS };
 
+/* Whatever people have set for all sessions. */
+static const char options[] =
+	"-c search_path=pg_catalog -c log_statement=none -c log_min_duration_statement=-1 "
+	"-c statement_timeout=0 -c default_transaction_read_only=off "
+	"-c default_transaction_isolation=read\\ committed";
+
 PGconn *prober_connect(const struct place *place,
 		       PGconn *(*start)(const char *const *, const char *const *, int))
 {
 	static const char *const keys[] = {"host",    "port", "dbname", "user", "application_name",
 					   "options", NULL};
 	char sockets[PATH_MAX], port[8];
-	const char *const values[] = {
-		sockets,
-		port,
-		"postgres",
-		place->user,
-		"holdfast",
-		"-c search_path=pg_catalog -c log_statement=none -c log_min_duration_statement=-1 "
-		"-c statement_timeout=0 -c default_transaction_read_only=off "
-		"-c default_transaction_isolation=read\\ committed"};
+	const char *const values[] = {sockets, port, "postgres", place->user, "holdfast", options};
 
 	(void)snprintf(port, sizeof port, "%u", place->port);
 	return server_find(place, sockets) && sockets[0] ? start(keys, values, 0) : NULL;

@@ -42,13 +42,22 @@ struct databases {
 
 /* ---- which there are ---- */
 
-/* NODE_NONE: this node has no copy. */
+static const uint8_t *nodes_of(const struct config *config, const struct database_config *database)
+{
+	return config->groups[config->resources[database->resource].group].nodes;
+}
+
+static bool is_here(const struct host *host, const struct database_config *database)
+{
+	return memchr(nodes_of(host->config, database), host->self, VOLUME_COPIES);
+}
+
+/* Of one that is here. */
 static uint8_t other_of(const struct host *host, const struct database_config *database)
 {
-	const struct config *config = host->config;
-	const uint8_t *nodes = config->groups[config->resources[database->resource].group].nodes;
+	const uint8_t *nodes = nodes_of(host->config, database);
 
-	return nodes[0] == host->self ? nodes[1] : nodes[1] == host->self ? nodes[0] : NODE_NONE;
+	return nodes[nodes[0] == host->self];
 }
 
 /* NULL: it is gone, or has no copy here any more. */
@@ -58,7 +67,7 @@ static const struct database_config *config_of(const struct copy *copy)
 
 	for (uint8_t i = 0; i < host->config->n_databases; i++)
 		if (host->config->databases[i].id == copy->id &&
-		    other_of(host, &host->config->databases[i]) != NODE_NONE)
+		    is_here(host, &host->config->databases[i]))
 			return &host->config->databases[i];
 	return NULL;
 }
@@ -299,7 +308,7 @@ void databases_reload(struct databases *d)
 		*copy = (struct copy){.all = d, .fd = -1};
 	}
 	for (uint8_t i = 0; i < config->n_databases; i++)
-		if (other_of(d->host, &config->databases[i]) != NODE_NONE &&
+		if (is_here(d->host, &config->databases[i]) &&
 		    !find_copy(d, config->databases[i].id))
 			find_copy(d, 0)->id = config->databases[i].id;
 }
