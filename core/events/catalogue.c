@@ -749,10 +749,10 @@ static const struct event_info rows[] = {
 	{EVENT_MONITOR_SCRIPT, EVENT_NOTICE, "monitor-script",
 	 {"monitor", "step: 0 restart, 1 failover, 2 final action",
 	  "0 started, 1 ended, 2 failed or too slow"},
-	 "monitor {0monitor} reports a failure on {node}{text}. The {1?restart|failover|final "
-	 "action} {2?has not begun yet|begins now|begins anyway}: the program configured as "
+	 "monitor {0monitor} reports a failure on {node}. The {1?restart|failover|final action} "
+	 "{2?has not begun yet|begins now|begins anyway}: the program configured as "
 	 "{1?before_restart|before_failover|before_final} {2?must finish first|has finished|has "
-	 "failed}",
+	 "failed}{text}",
 	 "The recovery continues, however the program ends."},
 	{EVENT_MONITOR_SKIPPED, EVENT_NOTICE, "monitor-skipped",
 	 {"monitor",

@@ -196,8 +196,8 @@ static const struct format_case text_cases[] = {
 	 "configured as before_final has finished",
 	 NULL},
 	{{.id = EVENT_MONITOR_SCRIPT, .node = 1, .arg = {0, 0, UINT64_MAX}, .text = "exit 1"},
-	 "what monitor cpu checks on n2 has failed, and its restart follows now: the program set "
-	 "to run first has failed: exit 1",
+	 "monitor cpu reports a failure on n2. The restart begins anyway: the program configured "
+	 "as before_restart has failed: exit 1",
 	 NULL},
 	{{.id = EVENT_MONITOR_NORMAL, .arg = {0, MONITOR_CAUTION}},
 	 "monitor cpu finds everything in order on n1 (before: caution)",
