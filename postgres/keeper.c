@@ -167,11 +167,14 @@ static bool clear_place(struct keeper *k)
 
 static void start_server(struct keeper *k)
 {
-	if (runs(k) || !retry_is_due(&k->starts) || !clear_place(k))
+	if (runs(k) || !retry_is_due(&k->starts) || !retry_is_due(&k->files) || !clear_place(k))
 		return;
 	data_look(k->data); /* a person may have replaced them meanwhile */
 	if (k->data->note.state < DATA_REWOUND ||
-	    !check_file(k, data_make_standby(k->data), "to its data directory") || !configure(k))
+	    !check_file(k, data_make_standby(k->data), "to its data directory") ||
+	    !check_file(k, server_find_certificate(&k->server, k->place),
+			"a certificate with openssl") ||
+	    !configure(k))
 		return;
 	prober_reset(&k->prober);
 	k->changed = clock_boot();

@@ -75,23 +75,33 @@ void server_standby_names(const char *other, char ret[static NAME_SIZE + 32])
 	(void)snprintf(ret, NAME_SIZE + 32, "ANY 1 (\"holdfast-%s\")", other);
 }
 
+/* Any user can listen at its port while a server is down. Without channel binding libpq would
+ * take him for the primary if he asked for no password, or tell it to him if he did. */
 void server_address(const struct place *place, const char *address, char *ret, size_t size)
 {
-	(void)snprintf(ret, size,
-		       "host=%s port=%u dbname=postgres user=" SERVER_ROLE " passfile=%s/secret "
-		       "application_name=holdfast-%s connect_timeout=2 tcp_user_timeout=10000 "
-		       "keepalives_idle=5 keepalives_interval=1",
-		       address, place->port, place->folder, place->node);
+	(void)snprintf(
+		ret, size,
+		"host=%s port=%u dbname=postgres user=" SERVER_ROLE " passfile=%s/secret "
+		"application_name=holdfast-%s connect_timeout=2 tcp_user_timeout=10000 "
+		"keepalives_idle=5 keepalives_interval=1 sslmode=require channel_binding=require",
+		address, place->port, place->folder, place->node);
 }
 
 /* People may overrule what stands before their own file, but not what follows it. */
-static char *make_settings(const struct place *place, const struct postgres_leave *leave,
+static char *make_settings(const struct server *server, const struct place *place,
+			   const struct postgres_leave *leave,
 			   const struct server_settings *settings)
 {
 	char theirs[PATH_MAX], names[NAME_SIZE + 32] = "", source[PATH_MAX] = "", *text;
 	enum data_state state = place->data.note.state;
+	char ssl[PATH_MAX + 128] = "";
 
 	find_config(place, theirs);
+	if (server->own_certificate)
+		(void)snprintf(
+			ssl, sizeof ssl,
+			"ssl = on\nssl_cert_file = '%s/server.crt'\nssl_key_file = '%s/server.key'\n",
+			place->folder, place->folder);
 	if (settings->waits)
 		server_standby_names(leave->other, names);
 	if (settings->source)
@@ -100,9 +110,9 @@ static char *make_settings(const struct place *place, const struct postgres_leav
 		     "wal_keep_size = 1GB\nwal_sender_timeout = 10s\nwal_receiver_timeout = 10s\n"
 		     "wal_receiver_status_interval = 1s\ninclude '%s'\n"
 		     "synchronous_standby_names = '%s'\nprimary_conninfo = '%s'\n"
-		     "holdfast.copy = '%s'\n",
+		     "holdfast.copy = '%s'\n%s",
 		     theirs, names, source,
-		     state == DATA_WHOLE || state == DATA_FORKED ? "whole" : "other") < 0)
+		     state == DATA_WHOLE || state == DATA_FORKED ? "whole" : "other", ssl) < 0)
 		return NULL;
 	return text;
 }
@@ -129,7 +139,7 @@ static void reload(const struct server *server)
 int server_configure(struct server *server, const struct place *place,
 		     const struct postgres_leave *leave, const struct server_settings *settings)
 {
-	_cleanup_free_ char *text = make_settings(place, leave, settings);
+	_cleanup_free_ char *text = make_settings(server, place, leave, settings);
 	int r;
 
 	if (!text)
@@ -156,7 +166,7 @@ int server_keep_secret(const struct place *place, const struct postgres_leave *l
 /* ---- its process ---- */
 
 struct command {
-	char program[PATH_MAX], file[PATH_MAX], port[16];
+	char program[PATH_MAX], file[PATH_MAX + 16], port[16];
 	char *argv[24];
 };
 
@@ -185,6 +195,60 @@ static void make_command(const struct place *place, const char *ask, struct comm
 		       place->folder);
 	(void)snprintf(ret->port, sizeof ret->port, "--port=%u", place->port);
 	memcpy(ret->argv, argv, sizeof argv);
+}
+
+/* As people have set it. "": the server finds that wrong, and will say so when it is started. */
+static void ask_setting(const struct place *place, const char *name, char ret[static PATH_MAX])
+{
+	struct proc_output output = {.data = ret, .size = PATH_MAX - 1, .errors_lost = true};
+	char theirs[PATH_MAX];
+	struct command command;
+	struct proc_watch watch;
+
+	make_command(place, name, &command);
+	find_config(place, theirs);
+	(void)snprintf(command.file, sizeof command.file, "--config_file=%s", theirs);
+	proc_watch_start(&watch, &(struct proc_program){.argv = command.argv, .limit_us = ASK_US},
+			 &output);
+	proc_watch_wait(&watch);
+	ret[proc_is_good(&watch.end) ? output.n : 0] = '\0';
+	ret[strcspn(ret, "\n")] = '\0';
+}
+
+/* Nobody checks it: channel binding needs any one. */
+int server_find_certificate(struct server *server, const struct place *place)
+{
+	char ssl[PATH_MAX], key[PATH_MAX], certificate[PATH_MAX];
+	const char *const argv[] = {"openssl",
+				    "req",
+				    "-x509",
+				    "-newkey",
+				    "ec",
+				    "-pkeyopt",
+				    "ec_paramgen_curve:P-256",
+				    "-nodes",
+				    "-subj",
+				    "/CN=holdfast",
+				    "-days",
+				    "3650",
+				    "-keyout",
+				    key,
+				    "-out",
+				    certificate,
+				    NULL};
+	struct proc_output output = {.data = ssl, .size = sizeof ssl};
+
+	ask_setting(place, "ssl", ssl);
+	server->own_certificate = strcmp(ssl, "off") == 0;
+	(void)snprintf(key, sizeof key, "%s/server.key", place->folder);
+	(void)snprintf(certificate, sizeof certificate, "%s/server.crt", place->folder);
+	if (!server->own_certificate || access(certificate, F_OK) == 0)
+		return 0;
+	return proc_run(
+		       &(struct proc_program){.argv = (char **)(uintptr_t)argv, .limit_us = ASK_US},
+		       &output) == 0
+		       ? 0
+		       : -ENOPKG;
 }
 
 /* Without its keeper nobody would know what it does: so it ends with him, and ends all others. */
@@ -252,7 +316,7 @@ static void put_hosts(FILE *out, const char addresses[LINKS_MAX][INET6_ADDRSTRLE
 {
 	for (size_t i = 0; i < LINKS_MAX && addresses[i][0]; i++)
 		(void)fprintf(out,
-			      "host replication,postgres " SERVER_ROLE " %s/%d scram-sha-256\n",
+			      "hostssl replication,postgres " SERVER_ROLE " %s/%d scram-sha-256\n",
 			      addresses[i], strchr(addresses[i], ':') ? 128 : 32);
 }
 
@@ -320,21 +384,6 @@ static int edit(const char *path, const struct place *place, const struct postgr
 		return 0;
 	r = file_put(real, next, strlen(next), NULL);
 	return r < 0 ? r : 1;
-}
-
-/* "": the server finds its configuration wrong, and will say so when it is started. */
-static void ask_setting(const struct place *place, const char *name, char ret[static PATH_MAX])
-{
-	struct proc_output output = {.data = ret, .size = PATH_MAX - 1, .errors_lost = true};
-	struct command command;
-	struct proc_watch watch;
-
-	make_command(place, name, &command);
-	proc_watch_start(&watch, &(struct proc_program){.argv = command.argv, .limit_us = ASK_US},
-			 &output);
-	proc_watch_wait(&watch);
-	ret[proc_is_good(&watch.end) ? output.n : 0] = '\0';
-	ret[strcspn(ret, "\n")] = '\0';
 }
 
 int server_prepare(const struct server *server, const struct place *place,

@@ -29,6 +29,7 @@ struct server {
 	struct proc_watch process;
 	ha_time end_by; /* it is told to end, and is pressed then; NEVER: it is not */
 	int signal;	/* that it was sent last */
+	bool own_certificate;
 	char *settings; /* as written last */
 };
 
@@ -51,6 +52,8 @@ _must_check_ int server_prepare(const struct server *server, const struct place 
 /* pg_hba.conf with `lines` in the place of our former ones, before all others. NULL: no memory. */
 char *server_put_block(const char *text, const char *lines);
 
+/* Before a start: makes one if people have not set TLS up. -errno. */
+_must_check_ int server_find_certificate(struct server *server, const struct place *place);
 /* As a standby. A failure is an end like others. */
 void server_start(struct server *server, const struct place *place);
 /* `urgent`: without a checkpoint, and without waiting for the standby. */

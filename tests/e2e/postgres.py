@@ -59,7 +59,7 @@ class Databases(Cluster):
         options = [word for key, value in settings.items() for word in ('-o', f'{key}={value}')]
         self.on(node, 'pg_createcluster', '--locale', 'C', '-p', '5432', *options, str(self.version), 'main', '--', '--no-sync',
                 *(['--wal-segsize=1'] if settings else []))
-        self.add_line(node, 'postgresql.conf', f"ledger.node = '{node}'")
+        self.add_line(node, 'postgresql.conf', f"ledger.node = '{node}'" + ('\nssl = off' if node == 'n2' else ''))
         sh('sed', '-i', '/^host.*127.0.0.1/d', f'{self.dir}/{node}/etc/{self.version}/main/pg_hba.conf')
         self.add_line(node, 'pg_hba.conf', 'host postgres postgres 0.0.0.0/0 trust')
 
@@ -215,6 +215,8 @@ def postgres_created(_):
             check(f.read().split()[-1] == 'manual', 'Debian does not start it any more')
         check('synchronous standby' in c.holdfast('n2', 'postgres', 'create').stdout, 'once more changes nothing')
         c.write()
+        source = c.ask('SELECT conninfo FROM pg_stat_wal_receiver', 'n2')[0]
+        check('channel_binding=require' in source, f'the standby would take anybody for the primary: {source}')
         listed = c.cli('n1', 'postgres', 'list').stdout.split('\n')[1].split()
         check(listed[:4] == ['db', 'Normal', 'n1', 'n1=complete,n2=complete'] and listed[4].isdigit(), listed)
         took = []
