@@ -677,7 +677,8 @@ static const struct event_info rows[] = {
 	 "The end of ratio-set."},
 	{EVENT_CONFIG_READY, EVENT_INFO, "config-ready",
 	 {"number of the configuration in force", "hash of the new one"},
-	 "{origin} has checked the new configuration, which takes effect when all nodes have{text}",
+	 "{origin} has accepted the new configuration{text}. It takes effect once all nodes have"
+	 " accepted it",
 	 "First step of 'holdfast config apply'. Nothing has changed yet."},
 	{EVENT_CONFIG_AGREED, EVENT_NOTICE, "config-agreed",
 	 {"number of the configuration", "hash"},
@@ -865,10 +866,10 @@ static const struct event_info rows[] = {
 	 "the other one when that has all data."},
 	{EVENT_PAIR_SPLIT, EVENT_ERROR, "pair-split",
 	 {"volume", "state", "time until which the copy is complete", "it can be used"},
-	 "volume {0volume} has different data here and at site{named}: both were written without "
-	 "the other (split brain). Decide which site has the right data. Stop what uses the volume "
-	 "at the other one now, since its data will be lost. Then: holdfast volume heal {0volume} "
-	 "--keep RIGHT_SITE",
+	 "volume {0volume} was written both at the site of {origin} and at site{named}, each "
+	 "without the other (split brain). Choose the site whose data to keep. At the site that "
+	 "you do not keep, stop what uses the volume: its changes will be lost. Then, at either "
+	 "site: holdfast volume heal {0volume} --keep SITE_TO_KEEP",
 	 "Somebody has used the copy while the other site was still in use. Services keep running "
 	 "where they are, but nothing is copied until an administrator decides."},
 	{EVENT_PAIR_HERE, EVENT_NOTICE, "pair-here", {"volume"},
