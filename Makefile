@@ -65,7 +65,7 @@ LDFLAGS   = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV),
 archive   = $(B)/lib/lib$(subst /,-,$(1)).a
 AGENT    := $(addprefix agent/,api apply fence guard files machine peers trace) agent
 TOOLS    := tools tools/simulate
-MODULES  := util core core/events hb net proc store config report resource monitor fence fence/agents disk volume ctl ctl/channel ctl/site ctl/etcd setup $(AGENT) manage $(TOOLS) cli cli/compat rest
+MODULES  := util core core/events hb net proc store config report resource ocf monitor fence fence/agents disk volume ctl ctl/channel ctl/site ctl/etcd setup $(AGENT) manage $(TOOLS) cli cli/compat rest
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(wildcard $(1)/*.c))
 module_obj = $(patsubst %.c,$(B)/obj/%.o,$(call module_src,$(1)))
 LIBS     := $(foreach m,$(MODULES),$(if $(call module_src,$(m)),$(call archive,$(m))))
@@ -127,7 +127,7 @@ $(B)/lib/libagent.a: $(B)/obj/agent/core_layout.o
 
 # ---- programs ----
 PROGRAMS := $(if $(wildcard agent/main.c),$(B)/bin/holdfastd) $(if $(wildcard cli/main.c),$(B)/bin/holdfast) \
-            $(B)/bin/holdfast-manager \
+            $(B)/bin/holdfast-manager $(B)/bin/holdfast-ocf \
             $(if $(wildcard ctl/channel/main.c),$(B)/bin/holdfast-channel) \
             $(if $(wildcard ctl/site/main.c),$(B)/bin/holdfast-site) \
             $(if $(wildcard ctl/etcd/main.c),$(B)/bin/holdfast-etcd) \
@@ -147,6 +147,10 @@ $(B)/bin/holdfastd: $(B)/obj/agent/main.o $(call lib,$(AGENT) report store confi
 	$(call link,$(EXPAT_LIBS))
 $(B)/bin/holdfast-manager: $(B)/obj/manage/main.o $(call lib,manage report store config resource proc net ctl core core/events util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
+PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_node crm_resource pacemakerd
+$(B)/bin/holdfast-ocf: $(B)/obj/ocf/main.o $(call lib,ocf ctl proc util)
+	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done
+	$(call own_link,$(call pkg,--libs libsystemd jansson))
 $(B)/bin/holdfast-tool: $(B)/obj/tools/main.o $(call lib,$(TOOLS) config resource fence proc net ctl core core/events util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
 $(B)/bin/holdfast-import: tools/import/holdfast-import # finds its parts beside itself

@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "ocf/call.h"
+
+#include <errno.h>
+#include <getopt.h>
+#include <string.h>
+
+/* clang-format off */
+static const struct option of_attribute[] = {
+	{"name", 1, NULL, 'n'}, {"attr-name", 1, NULL, 'n'}, {"node", 1, NULL, 'N'},
+	{"node-uname", 1, NULL, 'N'}, {"update", 1, NULL, 'v'}, {"attr-value", 1, NULL, 'v'},
+	{"query", 0, NULL, 'G'}, {"get-value", 0, NULL, 'G'}, {"delete", 0, NULL, 'D'},
+	{"delete-attr", 0, NULL, 'D'}, {"lifetime", 1, NULL, 'l'}, {"type", 1, NULL, 't'},
+	{"set-name", 1, NULL, 's'}, {"default", 1, NULL, 'd'}, {"quiet", 0, NULL, 'q'},
+	{"promotion", 0, NULL, 'p'}, {"verbose", 0, NULL, 'V'}, {NULL, 0, NULL, 0}};
+static const struct option of_updater[] = {
+	{"name", 1, NULL, 'n'}, {"node", 1, NULL, 'N'}, {"update", 1, NULL, 'v'},
+	{"update-both", 1, NULL, 'v'}, {"query", 0, NULL, 'Q'}, {"delete", 0, NULL, 'D'},
+	{"all", 0, NULL, 'A'}, {"delay", 1, NULL, 'd'}, {"set", 1, NULL, 's'},
+	{"private", 0, NULL, 'p'}, {"lifetime", 1, NULL, 'l'}, {"quiet", 0, NULL, 'q'},
+	{NULL, 0, NULL, 0}};
+/* clang-format on */
+
+struct reading {
+	struct call call;
+	const char *place; /* the word of --lifetime or --type */
+	bool score;
+};
+
+/* The option of crm_attribute that means the same; 'V': none, and it does not matter. */
+static int as_of_attribute(int option)
+{
+	if (option == 'U' || option == 'B')
+		return 'v';
+	if (option == 'Q')
+		return 'G';
+	return strchr("dpl", option) ? 'V' : option;
+}
+
+static bool take(struct reading *r, int option)
+{
+	if (option == 'n')
+		r->call.name = optarg;
+	if (option == 'N' || option == 'U')
+		r->call.node = optarg;
+	if (option == 'v')
+		r->call.value = optarg;
+	if (option == 'v' || option == 'D' || option == 'G')
+		r->call.verb = option == 'v' ? CALL_SET : option == 'D' ? CALL_DELETE : CALL_QUERY;
+	if (option == 'l' || option == 't')
+		r->place = optarg;
+	if (option == 'd')
+		r->call.fallback = optarg;
+	r->call.quiet |= option == 'q' || option == 'Q';
+	r->call.all |= option == 'A';
+	r->score |= option == 'p';
+	return option != '?';
+}
+
+static bool is_either(const char *word, const char *one, const char *other)
+{
+	return strcmp(word, one) == 0 || strcmp(word, other) == 0;
+}
+
+static bool find_place(struct reading *r, enum call_tool tool)
+{
+	const char *usual = tool == CALL_UPDATER || r->score ? "reboot"
+			    : r->call.node		     ? "forever"
+							     : "crm_config";
+	const char *place = r->place ? r->place : usual;
+	bool cluster = strcmp(place, "crm_config") == 0;
+
+	if (r->call.node && !*r->call.node)
+		return false;
+	if (cluster)
+		r->call.node = "";
+	r->call.lifetime =
+		is_either(place, "reboot", "status") ? LIFETIME_REBOOT : LIFETIME_FOREVER;
+	return cluster || r->call.lifetime == LIFETIME_REBOOT ||
+	       is_either(place, "forever", "nodes");
+}
+
+static bool is_name(const char *name)
+{
+	return *name && *name != '@' && !strchr(name, '/') && strlen(name) < VALUE_NAME_MAX;
+}
+
+int call_parse(enum call_tool tool, int argc, char **argv, struct call *ret)
+{
+	bool updater = tool == CALL_UPDATER;
+	const char *letters = updater ? "+n:N:v:U:B:QDAd:s:pl:q" : "+n:N:U:v:GDl:t:s:d:qQpV";
+	struct reading r = {.score = tool == CALL_MASTER};
+	int option;
+
+	optind = opterr = 0;
+	while ((option = getopt_long(argc, argv, letters, updater ? of_updater : of_attribute,
+				     NULL)) > 0)
+		if (!take(&r, updater ? as_of_attribute(option) : option))
+			return -EINVAL;
+	if (optind < argc || !find_place(&r, tool) ||
+	    (r.call.name ? !is_name(r.call.name) : !r.score) ||
+	    (r.call.node && *r.call.node && !is_name(r.call.node)))
+		return -EINVAL;
+	*ret = r.call;
+	return 0;
+}
