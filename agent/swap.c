@@ -136,6 +136,7 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
 	resources_reload(agent->resources, config);
 	change_core(agent, &fresh);
 	resource_look_new(agent, old);
+	obstacles_changed(&agent->obstacles, clock_boot()); /* before a new group is placed */
 	change_heartbeat(agent);
 	channel_reload(agent->channel);
 	sites_reload(agent->sites);

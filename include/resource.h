@@ -75,7 +75,8 @@ struct resource_order {
 	bool role;	    /* demote, else promote it, which runs (rule G42) */
 	bool proven;	    /* start: nobody else can have it */
 	bool leftover; /* stop: it may be from a former agent, which this one knows nothing of */
-	bool running;  /* kill: the operation has not been answered */
+	const char *waits; /* tend: the reason that it gave last */
+	bool running;	   /* kill: the operation has not been answered */
 	struct exec_context context;
 };
 
@@ -113,6 +114,9 @@ struct resource_type {
 	bool (*promotes)(const struct resource_config *resource);
 
 	/* ---- work: none of it waits ---- */
+	/* Rule G48, of one that runs on all nodes: runs a program that looks after its instance,
+	 * which is `up` or not, and ends as enum tended says. NULL: none needs that. */
+	int (*tend)(const struct resource_order *order, bool up);
 	/* What is kept for all of its type. NULL: nothing is. */
 	int (*begin)(struct resources *resources, void **ret_state);
 	void (*end)(void *state);
@@ -282,6 +286,8 @@ void resources_settle(struct resources *resources);
 bool resources_have_instances(const struct resources *resources);
 /* Why a group would fail here; NULL: it would not, as far as is known. */
 const char *resources_instance_problem(const struct resources *resources, uint16_t index);
+/* Why it must not be promoted here now (rule G48); NULL: it may. */
+const char *resources_instance_waits(const struct resources *resources, uint16_t index);
 /* Takes down every floating IP, at the end: the agent cannot guard them any more. */
 void resources_stop_addresses(struct resources *resources);
 

@@ -3,6 +3,7 @@
  * Resources that run on all nodes of their group (rules G40 to G47). core/instance.c says what
  * comes next; here it is done, one thing at a time for each resource.
  */
+#include "include/ocf_roles.h"
 #include "resource/held.h"
 #include "resource/internal.h"
 #include "util/clock.h"
@@ -10,6 +11,8 @@
 
 #include <stdio.h>
 #include <string.h>
+
+#define TEND_US (500 * USEC_PER_MSEC) /* at the earliest; else when the second is over */
 
 static struct service *service_of(struct resources *r, uint16_t index)
 {
@@ -92,6 +95,44 @@ static void tell(struct resources *r, uint16_t index)
 	s->up = up;
 }
 
+static void forget_tending(struct service *s)
+{
+	s->ready = s->may_start = false;
+	s->waits[0] = '\0';
+}
+
+/* Rule G48. */
+static void tend(struct resources *r, uint16_t index, const struct instance_facts *facts)
+{
+	struct service *s = service_of(r, index);
+	const struct instance *i = &s->instance;
+	struct resource_order order =
+		resources_order_for(r, index, OPERATION_TEND | r->runs[index].number);
+
+	if (!facts->wanted && !i->up)
+		forget_tending(s);
+	if (!order.config->type->tend || r->runs[index].operation || i->dirty || !facts->leased ||
+	    facts->leaves || !(facts->wanted || i->up) ||
+	    !ha_time_reached(s->tend_at, clock_boot()))
+		return;
+	s->tend_at = ha_time_add(clock_boot(), TEND_US);
+	r->runs[index] = (struct run){.operation = order.operation, .number = order.number};
+	order.waits = s->waits;
+	r->host.describe(index, &order.context, r->host.userdata);
+	if (order.config->type->tend(&order, i->up) >= 0)
+		return;
+	r->runs[index].operation = 0;
+	s->ready = false;
+	(void)snprintf(s->waits, sizeof s->waits, "cannot run " OCF_ROLES_PROGRAM);
+}
+
+/* Nothing waits for that. */
+static void end_tending(struct resources *r, uint16_t index)
+{
+	if ((r->runs[index].operation & OPERATION_TEND) == OPERATION_TEND)
+		resources_kill(r, index, r->runs[index].operation);
+}
+
 static void settle(struct resources *r, uint16_t index)
 {
 	struct service *s = service_of(r, index);
@@ -101,6 +142,7 @@ static void settle(struct resources *r, uint16_t index)
 	/* a look: its answer comes first */
 	while (!(r->runs[index].operation & OPERATION_LOOK)) {
 		r->host.instance(index, &facts, r->host.userdata);
+		facts.alone |= resources_at(r, index)->type->tend && !s->may_start;
 		step = instance_next(&s->instance, &facts, clock_boot());
 		if (step == INSTANCE_SUCCEEDED || step == INSTANCE_FAILED)
 			answer(r, index, step == INSTANCE_SUCCEEDED);
@@ -109,6 +151,10 @@ static void settle(struct resources *r, uint16_t index)
 		else
 			break;
 	}
+	r->host.instance(index, &facts, r->host.userdata);
+	if (facts.leaves)
+		end_tending(r, index);
+	tend(r, index, &facts);
 	tell(r, index);
 }
 
@@ -132,6 +178,10 @@ void instances_done(struct resources *r, uint16_t index, uint8_t result, const c
 	enum instance_step step = s->instance.doing;
 
 	keep_text(s, result == RESOURCE_RESULT_OK, text);
+	s->tend_at = HA_TIME_ZERO;
+	s->late = false;
+	if (step == INSTANCE_START || step == INSTANCE_STOP)
+		forget_tending(s);
 	instance_done(&s->instance, result == RESOURCE_RESULT_OK, clock_boot());
 	(void)write_mark(r, index);
 	say(r, index, step, result == RESOURCE_RESULT_OK);
@@ -157,11 +207,39 @@ void instances_lost(struct resources *r, uint16_t index, const char *text)
 	settle(r, index);
 }
 
+/* No answer in time counts the second time. One that was ended for an order says nothing. */
+void instances_tended(struct resources *r, uint16_t index, const struct proc_end *end,
+		      const char *text)
+{
+	struct service *s = service_of(r, index);
+	int code = end->how == PROC_EXITED && !end->cut ? end->code : TENDED_UNSURE;
+	bool late = end->cut && end->took_us >= resources_at(r, index)->start_timeout_us;
+	bool known = code == TENDED_READY || code == TENDED_NO_PROMOTION || code == TENDED_NO_START;
+	bool failed = (late && s->late) || (!known && code != TENDED_UNSURE);
+
+	r->runs[index].operation = 0;
+	s->late = late;
+	if (known || failed || late || end->how == PROC_NOT_RUN) {
+		s->ready = code == TENDED_READY;
+		s->may_start = s->ready || code == TENDED_NO_PROMOTION;
+		(void)snprintf(s->waits, sizeof s->waits, "%s",
+			       late ? "its agent does not answer" : text);
+	}
+	if (code == TENDED_NO_START && s->instance.promoted) /* no obstacle is told of that */
+		r->host.say(EVENT_RESOURCE_CHECK, index, s->waits, r->host.userdata);
+	if (failed)
+		instances_lost(r, index, s->waits);
+	else
+		settle(r, index);
+	r->host.turn(r->host.userdata);
+}
+
 void instances_action(struct resources *r, const struct core_action *action)
 {
 	uint16_t index = action->resource.resource;
 	struct service *s = service_of(r, index);
 
+	end_tending(r, index);
 	if (action->type == CORE_ACTION_RESOURCE_KILL) {
 		if (instance_give_up(&s->instance) && r->runs[index].operation)
 			resources_kill(r, index, r->runs[index].operation);
@@ -202,6 +280,17 @@ const char *resources_instance_problem(const struct resources *r, uint16_t index
 	if (!resources_at(r, index)->everywhere || !instance_is_down(&s->instance))
 		return NULL;
 	return s->why[0] ? s->why : "reason unknown";
+}
+
+const char *resources_instance_waits(const struct resources *r, uint16_t index)
+{
+	const struct resource_config *config = resources_at(r, index);
+	const struct service *s = &r->services[r->runs[index].number];
+
+	if (!config->everywhere || !config->type->tend || !promotes(config) ||
+	    (s->ready && s->instance.up))
+		return NULL;
+	return s->waits[0] ? s->waits : "it has not started yet";
 }
 
 void instances_restore(struct resources *r)

@@ -12,6 +12,7 @@
  * work on an instance (rule G40). */
 #define OPERATION_LOOK	   0x80000000u
 #define OPERATION_INSTANCE 0x40000000u
+#define OPERATION_TEND	   (OPERATION_LOOK | OPERATION_INSTANCE) /* rule G48 */
 
 /* What the driver of one resource is doing. */
 struct run {
@@ -34,6 +35,11 @@ struct service {
 	bool told, up;		    /* what the core was told, if it was told anything */
 	char text[EVENT_TEXT_SIZE]; /* what there is to say of the last step, */
 	char why[EVENT_TEXT_SIZE];  /* and of the last that has failed */
+	/* rule G48: what was found when it was tended last */
+	bool may_start, ready;
+	bool late; /* it did not end in time */
+	ha_time tend_at;
+	char waits[EVENT_TEXT_SIZE];
 };
 
 struct resources {
@@ -66,6 +72,8 @@ void instances_action(struct resources *r, const struct core_action *action);
 /* What was under way has ended. */
 void instances_done(struct resources *r, uint16_t index, uint8_t result, const char *text);
 void instances_looked(struct resources *r, uint16_t index); /* and it may run */
+void instances_tended(struct resources *r, uint16_t index, const struct proc_end *end,
+		      const char *text);
 void instances_lost(struct resources *r, uint16_t index, const char *text);
 /* What a former agent has written down. */
 void instances_restore(struct resources *r);

@@ -4,6 +4,7 @@
 #include "resource/env.h"
 #include "resource/ocf_metadata.h"
 #include "resource/types.h"
+#include "util/program.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -89,6 +90,12 @@ static const struct config_key keys[] = {
 	 .help = "parameters of the resource agent"},
 	{KEY("secrets", secrets), OWN(ocf_own, secrets), BESIDE(ocf_own, parameters), .max = 32,
 	 .help = "secret parameters, each with the path of a file that contains the value"},
+	RESOURCE_EVERYWHERE,
+	{KEY("promotable", bool), OWN(ocf_own, promotable), .fallback = "true",
+	 .help = "with everywhere: the resource is promoted where its group is"},
+	{KEY("monitor_interval", duration), OWN(ocf_own, monitor_interval_us), .live = true,
+	 .min = SECONDS(1), .max = HOURS(1), .fallback = "5s",
+	 .help = "with everywhere: time between two checks by the resource agent"},
 	RESOURCE_LIMITS(SECONDS(1), HOURS(24), "1m"),
 	{.name = NULL},
 };
@@ -179,8 +186,69 @@ static int act(const struct resource_order *order, const char *verb)
 	return k < 0 ? k : resources_run_program(order, &action.program);
 }
 
+/* ---- on all nodes: holdfast-ocf runs the agent (docs/roles.md) ---- */
+
+static bool promotes(const struct resource_config *resource)
+{
+	return ((const struct ocf_own *)resource->own)->promotable;
+}
+
+static char **add_cluster(const struct resource_order *order, char **base)
+{
+	const struct config *config = resources_host(order->resources)->config;
+	const struct group_config *group = &config->groups[order->config->group];
+	const struct ocf_own *own = order->own;
+	struct env_builder b = env_begin(base);
+	char nodes[NODES_MAX * NAME_SIZE + 1] = "";
+	int n = 0;
+
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		n += snprintf(nodes + n, sizeof nodes - (size_t)n, "%s ",
+			      config->nodes[group->nodes[i]].name);
+	env_add(&b, OCF_ENV_NODES "=%s", nodes);
+	env_add(&b, OCF_ENV_NODE "=%s", config->nodes[order->context.node].name);
+	env_add(&b, OCF_ENV_SOCKET "=%s", config->socket_path);
+	env_add(&b, OCF_ENV_STATE "=%s", config->state_directory);
+	env_add(&b, OCF_ENV_RUN "=%s", config->run_directory);
+	if (order->waits)
+		env_add(&b, OCF_ENV_WAITS "=%s", order->waits);
+	env_add(&b, OCF_ENV_PROMOTABLE "=%s", own->promotable ? "true" : "false");
+	env_add(&b, OCF_ENV_MONITOR "=%llu",
+		(unsigned long long)(own->monitor_interval_us / USEC_PER_MSEC));
+	return env_end(&b);
+}
+
+static int take_step(const struct resource_order *order, const char *step)
+{
+	const struct resource_config *r = order->config;
+	uint64_t limit_us = order->stop ? r->stop_timeout_us : r->start_timeout_us;
+	_cleanup_(ocf_action_done) struct ocf_action action;
+	char path[PATH_MAX];
+	char *argv[] = {path, "--step", action.verb, action.path, NULL};
+	int k = ocf_action_make(
+		&action, r, step,
+		ocf_env_new(r, limit_us, NULL, add_cluster(order, exec_env_new(&order->context))));
+
+	if (k >= 0)
+		k = program_find(OCF_ROLES_PROGRAM, path);
+	action.program.argv = argv;
+	action.program.mark = OCF_REASON;
+	return k < 0 ? k : resources_run_program(order, &action.program);
+}
+
+static int tend(const struct resource_order *order, bool up)
+{
+	return take_step(order, up ? "tend" : "tend-stopped");
+}
+
+/* ---- both ---- */
+
 static int run(const struct resource_order *order)
 {
+	static const char *const steps[] = {"start", "stop", "promote", "demote"};
+
+	if (order->config->everywhere)
+		return take_step(order, steps[2 * order->role + order->stop]);
 	return act(order, order->stop ? "stop" : "start");
 }
 
@@ -276,6 +344,8 @@ const struct resource_type resource_ocf = {
 	.own_size = sizeof(struct ocf_own),
 	.inspect = ocf_inspect,
 	.need = need,
+	.promotes = promotes,
+	.tend = tend,
 	.run = run,
 	.cannot = {"cannot start a process", "cannot start a process"},
 	.kill = resources_end_program,

@@ -9,6 +9,7 @@
  */
 
 #include "include/config.h"
+#include "include/ocf_roles.h"
 #include "include/resource.h"
 
 #define OCF_ROOT      "/usr/lib/ocf"
@@ -29,9 +30,6 @@ enum ocf_exit {
 	OCF_DEGRADED_PROMOTED = 191
 };
 
-/* Before the reason of a failure, on standard error. */
-#define OCF_REASON "ocf-exit-reason:"
-
 /*
  * The file of "provider:name" ("ocf:" may stand before it). -EINVAL: not such a name, or too long.
  */
@@ -41,6 +39,9 @@ struct ocf_own {
 	char *agent;	   /* "heartbeat:IPaddr2" */
 	char **parameters; /* "name=value" */
 	char **secrets;	   /* "name=file": what stands in its first line */
+	/* of one that runs on all nodes */
+	bool promotable;
+	uint64_t monitor_interval_us;
 };
 
 /* Allocated NULL-terminated environment of one action of `resource`, after the variables of `base`,

@@ -94,10 +94,18 @@ static void check_limit(const struct check *check, const char *key, uint64_t lim
 
 static void check_monitor(const struct check *check)
 {
+	const struct ocf_own *own = check->resource->own;
+
+	if (check->resource->everywhere && own->promotable && !check->meta->promotes)
+		warn(check, "the resource agent cannot promote, so its group would never start. "
+			    "Set promotable = false");
+	if (check->resource->everywhere)
+		return;
 	if (check->meta->by_role)
 		warn(check,
 		     "the resource agent is for services that run on several nodes, of which "
-		     "one is promoted. Holdfast starts it on one node and never promotes it");
+		     "one is promoted. Holdfast starts it on one node and never promotes it. "
+		     "Set everywhere = true");
 	else if (check->meta->n_looks == 0)
 		warn(check, "the resource agent has no regular monitor action, so nobody notices "
 			    "when the service stops. Add a monitor");
@@ -138,8 +146,10 @@ static void check_resource(const struct check *check)
 	check_limit(check, "start_timeout", r->start_timeout_us, check->meta->start_s);
 	check_limit(check, "stop_timeout", r->stop_timeout_us, check->meta->stop_s);
 	check_monitor(check);
-	/* it would say the same again; and most need to be root */
-	if (check->meta->validates && before == check->report->n && geteuid() == 0)
+	/* It would say the same again; and most need to be root. Those for all nodes would miss
+	 * their cluster. */
+	if (check->meta->validates && !r->everywhere && before == check->report->n &&
+	    geteuid() == 0)
 		validate(check);
 }
 

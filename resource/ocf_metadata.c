@@ -113,6 +113,8 @@ static void on_action(struct ocf_metadata *meta, const char **attributes)
 		on_monitor(meta, attributes);
 	else if (strcmp(name, "validate-all") == 0)
 		meta->validates = true;
+	else if (strcmp(name, "promote") == 0)
+		meta->promotes = true;
 }
 
 static void on_begin(struct xml *xml, const char *tag, const char **attributes)

@@ -22,7 +22,8 @@ struct ocf_metadata {
 	uint32_t start_s, stop_s; /* time limits; 0: it says none */
 	uint8_t n_looks;
 	struct resource_look looks[RESOURCE_LOOKS_MAX]; /* the quickest first */
-	bool by_role;	/* it only monitors what has a role: it is for another kind of resource */
+	bool by_role; /* it only monitors what has a role: it is for another kind of resource */
+	bool promotes;
 	bool validates; /* it can check its parameters */
 };
 

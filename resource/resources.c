@@ -355,7 +355,8 @@ static void look(struct resources *r, uint16_t index, bool again)
 	int k;
 
 	if (r->runs[index].operation ||
-	    (order.config->everywhere && !r->services[order.number].instance.up))
+	    (order.config->everywhere &&
+	     (order.config->type->tend || !r->services[order.number].instance.up)))
 		return; /* it will be known at its end */
 	if (!r->runs[index].watch && held_has_processes(r->held_fd, order.config->name))
 		watch(r, index);
@@ -444,6 +445,10 @@ static void program_done(uint32_t job, const struct proc_end *end, void *userdat
 		if (run->job != job || !run->operation)
 			continue;
 		r->runs[i].job = 0;
+		if ((run->operation & OPERATION_TEND) == OPERATION_TEND) {
+			instances_tended(r, i, end, describe_end(r, i, end, buf));
+			return;
+		}
 		if (look)
 			result = others_judge(resources_at(r, i)->type, end);
 		text = started ? watch_started(r, i, end) : describe_end(r, i, end, buf);

@@ -91,6 +91,7 @@ static const struct ctl_method methods[] = {
 	{METHOD("AccountAdd"), CTL_ACCESS_OPERATE, ctl_account_add},
 	{METHOD("AccountRemove"), CTL_ACCESS_OPERATE, ctl_account_remove},
 	{METHOD("AccountList"), CTL_ACCESS_VIEW, ctl_account_list},
+	{METHOD("OcfExchange"), CTL_ACCESS_ADMIN, ctl_ocf_exchange},
 	{METHOD("ConfigPut"), CTL_ACCESS_ADMIN, ctl_config_put},
 	{METHOD("ConfigPrepare"), CTL_ACCESS_ADMIN, ctl_config_prepare},
 	{METHOD("ConfigReserve"), CTL_ACCESS_ADMIN, ctl_config_reserve},
@@ -109,7 +110,7 @@ static void on_gone(struct ctl_call *call, void *userdata)
 	if (!orders_gone(api->orders, call) && !sites_gone(api, call) && !pairs_gone(api, call) &&
 	    !active_gone(api, call) && !jobs_gone(api->jobs, call) && !answers_gone(api, call) &&
 	    !scripts_gone(api, call) && !ctl_config_gone(api, call) && !ctl_fence_gone(api, call) &&
-	    !manager_gone(api, call))
+	    !manager_gone(api, call) && !exchanges_gone(api, call))
 		commands_gone(api, call);
 }
 
@@ -182,4 +183,5 @@ void ctl_stop(struct api *api)
 	api->jobs = jobs_close(api->jobs);
 	ctl_config_done(&api->ctl_config);
 	manager_done(api);
+	exchanges_done(api);
 }

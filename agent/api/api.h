@@ -77,6 +77,7 @@ struct api {
 	struct commands commands;
 	struct trial trials[TRIALS_MAX];
 	struct script scripts[SCRIPTS_MAX];
+	struct exchange *exchanges; /* of values of OCF agents */
 	struct answers *answers;
 	struct ctl_config ctl_config;
 	struct fence_client fence_clients[FENCE_CLIENTS_MAX];

@@ -130,7 +130,8 @@ static bool is_stuck(struct host *host, struct command *c, const struct core_gro
 		say_state(host, c, info, text);
 		return true;
 	}
-	if (!lasts(c, resource || block_lasts(info->blocked), now, STUCK_US))
+	if (!lasts(c, resource || block_lasts(info->blocked), now,
+		   STUCK_US + ocf_patience_us(host->config, c->group, info->blocked)))
 		return false;
 	if (resource)
 		(void)snprintf(text, COMMAND_TEXT, "resource %s did not start on %s", resource,

@@ -94,6 +94,11 @@ int ctl_get_object(const struct config *config, struct ctl_call *call, const jso
 bool ctl_get_place(const struct config *config, struct ctl_call *call, const json_t *parameters,
 		   uint8_t *ret);
 
+/* ocf.c */
+void ctl_ocf_exchange(struct ctl_call *call, json_t *parameters, void *userdata);
+bool exchanges_gone(struct api *api, const struct ctl_call *call);
+void exchanges_done(struct api *api);
+
 /* manager.c */
 void manager_done(struct api *api);
 /* A warning; NULL: it runs. */

@@ -5,6 +5,7 @@
 #include "agent/machine/missing.h"
 #include "report/names.h"
 #include "util/clock.h"
+#include "util/hash.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -21,6 +22,7 @@ struct finding {
 	enum group_obstacle obstacle;
 	uint64_t lost_us, gone_us; /* where the group runs: as in struct reach */
 	char text[EVENT_TEXT_SIZE];
+	uint32_t waits; /* a checksum of the text, if an instance waits: that is told again */
 };
 
 static void note(struct finding *finding, enum group_obstacle obstacle, const char *text)
@@ -179,6 +181,16 @@ static void note_instance(const struct obstacles *o, uint16_t i, struct finding 
 	note(finding, OBSTACLE_MISSING, text);
 }
 
+/* Rule G48. */
+static void note_wait(const struct obstacles *o, uint16_t i, struct finding *finding)
+{
+	char text[2 * EVENT_TEXT_SIZE];
+
+	(void)snprintf(text, sizeof text, "resource %s: %s", o->host->config->resources[i].name,
+		       resources_instance_waits(o->conflicts.resources, i));
+	note(finding, OBSTACLE_MISSING, text);
+}
+
 static void look_at_group(struct obstacles *o, uint16_t g, ha_time now)
 {
 	bool listed = may_run_here(o->host, &o->host->config->groups[g]);
@@ -208,13 +220,18 @@ static void look_at_group(struct obstacles *o, uint16_t g, ha_time now)
 		else if (missing_text(&o->missing, i, here))
 			note(&finding, here ? OBSTACLE_FULL : OBSTACLE_MISSING,
 			     missing_text(&o->missing, i, here));
+		if (!here && resources_instance_waits(o->conflicts.resources, i)) {
+			note_wait(o, i, &finding);
+			finding.waits = crc32c(0, finding.text, strlen(finding.text));
+		}
 	}
 	bool over = finding.obstacle == OBSTACLE_NONE && !finding.lost_us && finding.gone_us;
 	if (finding.obstacle == info.obstacle[o->host->self] && !over &&
-	    (o->told || finding.obstacle == OBSTACLE_NONE))
+	    finding.waits == o->said[g] && (o->told || finding.obstacle == OBSTACLE_NONE))
 		return;
 	if (info.obstacle[o->host->self] == OBSTACLE_IN_USE)
 		return; /* worse than all others, and known to the core by itself (rule G30) */
+	o->said[g] = finding.waits;
 	uint64_t unreached_us = over ? finding.gone_us : 0;
 	if (finding.obstacle == OBSTACLE_LINK)
 		unreached_us = finding.lost_us;
@@ -260,6 +277,7 @@ void obstacles_reload(struct obstacles *o)
 {
 	memset(o->words, 0, sizeof o->words);
 	memset(o->reach, 0, sizeof o->reach);
+	memset(o->said, 0, sizeof o->said);
 	o->told = false;
 	conflicts_reload(&o->conflicts);
 	memset(o->missing.text, 0, sizeof o->missing.text);

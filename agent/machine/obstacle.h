@@ -34,7 +34,8 @@ struct obstacles {
 	struct conflicts conflicts;
 	bool told;			   /* ours, since groups have their present numbers */
 	struct reach reach[RESOURCES_MAX]; /* by resource */
-	ha_time look_at;		   /* again, before the next housekeeping */
+	uint32_t said[GROUPS_MAX]; /* a checksum of what its instances wait for, as it was told */
+	ha_time look_at;	   /* again, before the next housekeeping */
 	struct obstacle_word words[OBSTACLE_WORDS_MAX];
 };
 

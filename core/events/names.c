@@ -52,7 +52,7 @@ const char *group_block_reason(enum group_block block)
 		[GROUP_BLOCK_WAIT_FAILED] = "a group that must be online first was not in time",
 		[GROUP_BLOCK_STALLED] = "holdfastd on another node is not responding",
 		[GROUP_BLOCK_MISSING] =
-			"an interface or program that it needs is missing on every available node",
+			"something that it needs is missing on every available node",
 		[GROUP_BLOCK_ANSWERED] = "another machine answers for its floating IP",
 		[GROUP_BLOCK_UNCHECKED] = "an available node has not been checked yet",
 		[GROUP_BLOCK_HALTED] = "its final action stopped it after a failure",

@@ -623,6 +623,70 @@ static void test_everywhere(void **state)
 	assert_false(resources_have_instances(f->resources));
 }
 
+static const char *tending; /* a line of sh */
+
+static int tend(const struct resource_order *order, bool)
+{
+	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)tending, NULL};
+
+	return resources_run_program(
+		order,
+		&(struct proc_program){.argv = argv, .env = (char *[]){NULL}, .mark = "reason: "});
+}
+
+static bool promotes(const struct resource_config *)
+{
+	return true;
+}
+
+/* Until the one that is under way has ended, or the next one. */
+static void await_tending(struct fixture *f)
+{
+	for (f->turns = 0; f->turns == 0; resources_settle(f->resources))
+		assert_true(sd_event_run(f->loop, 10000) >= 0);
+}
+
+/* Rule G48. */
+static void test_tended(void **state)
+{
+	static struct resource_type tended;
+	struct fixture *f = *state;
+
+	tended = toy;
+	tended.tend = tend;
+	tended.promotes = promotes;
+	tended.kill = resources_end_program;
+	f->config->resources[1].type = &tended;
+	f->config->resources[1].everywhere = true;
+	f->facts = (struct instance_facts){.settled = true, .wanted = true, .leased = true};
+	assert_non_null(resources_instance_waits(f->resources, 1));
+	tending = "echo reason: too early >&2; exit 101";
+	await_tending(f);
+	assert_string_equal(resources_instance_waits(f->resources, 1), "too early");
+	assert_string_equal(told.done, "");
+	tending = "exit 100";
+	while (!told.done[0])
+		await_tending(f);
+	assert_string_equal(told.done, "start");
+	tending = "exit 0";
+	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
+	assert_non_null(resources_instance_waits(f->resources, 1));
+	while (resources_instance_waits(f->resources, 1))
+		await_tending(f);
+	tending = "echo reason: broken >&2; exit 7";
+	while (f->said != EVENT_INSTANCE_FAILED)
+		await_tending(f);
+	assert_string_equal(told.done, "stop");
+	tending = "exec sleep 1000"; /* an order does not wait for it */
+	f->config->resources[1].start_timeout_us = HOURS(1);
+	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
+	order(f, CORE_ACTION_RESOURCE_STOP, 5);
+	while (f->n == 0)
+		assert_true(sd_event_run(f->loop, UINT64_MAX) >= 0);
+	assert_answer(f, 5, RESOURCE_RESULT_OK, "");
+	f->config->resources[1].type = &toy;
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -639,6 +703,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_watched_once, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_reload, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_everywhere, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_tended, setup, teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
