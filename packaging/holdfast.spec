@@ -88,10 +88,12 @@ systemd-sysusers holdfast-rest.conf || :
 %{_unitdir}/holdfast.service
 /usr/bin/holdfast
 /usr/sbin/holdfastd
+/usr/sbin/holdfast-ocf
 /usr/sbin/fence_holdfast_*
 %dir %{libexec}
 %{libexec}/holdfast-channel
 %{libexec}/holdfast-connections
+%{libexec}/pacemaker
 %{libexec}/holdfast-[!c]*
 %{_prefix}/share/holdfast/import
 %{libexec}/remove-node
@@ -106,6 +108,7 @@ systemd-sysusers holdfast-rest.conf || :
 /usr/share/man/man7/*
 /usr/share/man/man8/fence_holdfast_*
 /usr/share/man/man8/holdfast-manager.8.gz
+/usr/share/man/man8/holdfast-ocf.8.gz
 /usr/share/man/man8/holdfast.8.gz
 /usr/share/man/man8/holdfastd.8.gz
 /usr/share/zsh/site-functions/_holdfast
