@@ -79,7 +79,13 @@ PACEMAKER = [
     ('two rules', cib(R1, '<rsc_location id="l" rsc="r1">' + ''.join(
         f'<rule id="r{n}" score="-INFINITY"><expression id="e{n}" attribute="#uname" operation="eq" value="{n}"/></rule>' for n in 'ab')
         + '</rsc_location>'), {'r1': 'c'}),
-    ('roles', cib(f'<clone id="p">{meta("promotable", "true")}{dummy("s")}</clone>{R1}', tied('r1', 'p')), {'s': None, 'r1': '-abc'}),
+    ('roles', cib(f'<clone id="p">{meta("promotable", "true")}{dummy("s")}</clone>{R1}', tied('r1', 'p')), {'s': 'abc', 'r1': 'abc'}),
+    ('roles, rather together', cib(f'<master id="p">{dummy("s")}</master>{R1}', tied('r1', 'p', 2000) + prefers('p', 'c', 50)), {'s': 'cab', 'r1': 'cab'}),
+    ('roles, beside a standby', cib(f'<master id="p">{dummy("s")}</master>{R1}', tied('r1', 'p').replace('/>', ' with-rsc-role="Slave"/>')),
+     {'s': 'abc', 'r1': '-bca'}),
+    ('roles after what moves', cib(f'<master id="p">{dummy("s")}</master>{R1}', tied('r1', 'p') + '<rsc_order id="o" first="r1" then="p"/>'),
+     {'s': '-abc', 'r1': '-abc'}),
+    ('two promoted', cib(f'<master id="p">{meta("master-max", "2")}{dummy("s")}</master>{R1}', tied('r1', 'p')), {'s': None, 'r1': '-abc'}),
     ('a disk on all nodes', cib('<clone id="c"><primitive id="f" class="ocf" provider="heartbeat" type="Filesystem"><instance_attributes id="i">'
                                 '<nvpair id="i1" name="device" value="/dev/sdb"/><nvpair id="i2" name="directory" value="/srv/x"/>'
                                 f'</instance_attributes></primitive></clone>{R1}', tied('r1', 'c')), {'f-a': None, 'f-b': None, 'r1': '-abc'}),

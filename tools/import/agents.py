@@ -219,3 +219,19 @@ def put_operations(made, operations, default, fenced, note):
     if fenced:
         made['on_stop_failure'] = 'reboot'
 
+
+
+def put_roles(made, operations):
+    """Of one that is promoted: a promotion has the time of a start, a demotion that of a stop."""
+    made['everywhere'] = True
+    intervals = []
+    for operation in operations.values():
+        name, limit = operation.get('name'), seconds(operation.get('timeout'))
+        operation.used = operation.used or name in ('monitor', 'promote', 'demote', 'notify')
+        if name == 'monitor' and seconds(operation.get('interval')):
+            intervals.append(seconds(operation.get('interval')))
+        like = {'promote': 'start', 'demote': 'stop'}.get(name)
+        if like and limit and limit > (seconds(made.get(f'{like}_timeout')) or 60):
+            made[f'{like}_timeout'] = seconds_text(min(limit, LIMITS['ocf'][2]))
+    if intervals:
+        made['monitor_interval'] = seconds_text(min(max(min(intervals), 1), 3600))

@@ -3,7 +3,7 @@
 import datetime
 import re
 
-from agents import CHECKED, Lost, make_drbd, make_resource, put_operations, seconds
+from agents import CHECKED, Lost, make_drbd, make_resource, put_operations, put_roles, seconds
 from constraints import Constraints, Everywhere, Unit
 from rules import INFINITY, SCORE, add_scores, score_of
 from target import NAME_MAX, RESOURCES_MAX, Names, Refused, address_of, is_text
@@ -11,7 +11,7 @@ from target import NAME_MAX, RESOURCES_MAX, Names, Refused, address_of, is_text
 ROLES = {'Stopped', 'Started', 'Master', 'Slave', 'Promoted', 'Unpromoted'}
 KINDS = {'Optional', 'Mandatory', 'Serialize'}
 GONE_IN_4 = {'master', 'rkt', 'lifetime'}  # elements that schema 4.0 does not have
-SEVERAL_WHY = 'resources that run on several nodes in different roles are not supported'
+SEVERAL_WHY = 'only a single OCF agent can be promoted, and on one node at a time'
 UNIQUE_WHY = 'clones that differ from each other (globally-unique) are not supported'
 ON = ('on', 'true', 'yes', 'y', '1')
 NOT_MANAGED = 'Pacemaker did not manage it, and leaves it running'
@@ -276,12 +276,14 @@ class Cib(Constraints):
         def note(node, text, lost):
             self.note(node or member, text, lost)
         try:
-            if unit.id in self.promotable:
+            if unit.id in self.promotable and not unit.roles:
                 made = make_drbd(self.names.get(name), options)
                 self.remark(member, 'DRBD has to run on both nodes before: systemctl enable drbd. A handler "fence-peer" that calls '
                             'crm-fence-peer needs Pacemaker. Replace it: DRBD OF YOUR OWN in holdfast-from-pacemaker(7)')
             else:
                 made = make_resource(self.names.get(name), kind, provider, agent, options, note)
+            if unit.roles and made['type'] != 'ocf':
+                raise Lost(SEVERAL_WHY)
         except Lost as error:
             if not error.harmless:
                 unit.missing = unit.missing or str(error)
@@ -296,6 +298,8 @@ class Cib(Constraints):
                 self.lost(option, f'resources of type {made["type"]} have no such setting')
         operations = self.operations(member)
         put_operations(made, operations, self.op_timeout, self.fenced(), note)
+        if unit.roles:
+            put_roles(made, operations)
         for operation in operations.values():
             if operation.get('name') == 'monitor' and not operation.used:
                 self.lost(operation, CHECKED[made['type']])
@@ -366,6 +370,8 @@ class Cib(Constraints):
         if promotable and len(members) == 1 and self.what(members[0])[1] == 'drbd':
             self.promotable = self.promotable | {name}
             self.fill(unit, node, members, meta)
+        elif promotable and inner.tag == 'primitive' and self.what(inner)[0] == 'ocf' and has_one_promoted(meta):
+            self.promote(unit, node, inner, meta)
         elif meta.peek('clone-max') == '1' and not promotable:
             self.fill(unit, inner, members, meta)
         elif promotable or meta.peek('globally-unique', 'false').lower() in true:
@@ -378,6 +384,19 @@ class Cib(Constraints):
         for one in [inner, *members]:
             self.of[one.get('id')] = unit
         self.add(unit)
+
+    def promote(self, unit, node, inner, meta):
+        """It runs on all nodes of its group, which is where Pacemaker promotes it."""
+        self.promotable = self.promotable | {unit.id}
+        unit.roles = True
+        self.fill(unit, node, [inner], meta)
+        if unit.missing:
+            return
+        self.remark(node, 'what its agent has noted in Pacemaker, such as whose data are old, is not imported. Change over while all copies '
+                    'are up to date: see RESOURCES WITH ROLES in holdfast-from-pacemaker(7)')
+        limit = meta.peek('clone-max', '')
+        if re.fullmatch(r'\d{1,3}', limit, re.A) and int(limit) < len(self.nodes):
+            self.remark(meta['clone-max'], 'it runs on all nodes of its group. Leave only those in nodes that have its data')
 
     def copy(self, node, name, inner, members, meta):
         """A group for each node, which stays there. What systemd can start at boot is left to it."""
@@ -468,6 +487,11 @@ class Cib(Constraints):
                 self.remark(self.properties[name], text)
                 for unit in self.units:
                     unit.stopped = unit.stopped or why
+
+
+def has_one_promoted(meta):
+    return meta.peek('globally-unique', 'false').lower() not in ON and all(
+        meta.peek(name, '1') == '1' for name in ('promoted-max', 'master-max', 'clone-node-max'))
 
 
 def of_node(name, node):

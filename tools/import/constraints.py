@@ -20,6 +20,7 @@ class Unit:
     def __init__(self, name, node, at=None):
         self.id, self.node, self.at = name, node, at  # at: it belongs to this node, as a copy
         self.resources, self.chained = [], True
+        self.roles = False  # it runs on all nodes, and is promoted where it is placed
         self.missing = self.down = None
         self.harmless, self.stopped = False, None  # stopped: why it starts by command only
         self.scores, self.runs_on, self.failed_on = {}, set(), {}
@@ -120,6 +121,9 @@ class Constraints:
         if node.get('role') in ('Slave', 'Unpromoted', 'Stopped'):
             self.lost(node, 'this role does not exist here')
             return
+        if {node.get('role'), *(rule.get('role') for rule in node.all('rule'))} & {'Master', 'Promoted'} and any(
+                getattr(target, 'roles', False) for target in targets):
+            self.remark(node, 'imported for the whole group: where it must not be promoted, it does not run either')
         for rule in node.all('rule'):
             self.take_rule(node, self.refer(rule), targets)
         if node.get('node') is not None:
@@ -181,6 +185,9 @@ class Constraints:
                 else:
                     target.gates.append(dict(keys, gate=True if score == -INFINITY and not named else 'prefer'))
 
+    def follows_roles(self, node):
+        return any(getattr(other, 'roles', False) for other in self.refs(node, 'with-rsc'))
+
     def take_colocation(self, node):
         score = score_of(node.get('score'))
         if node.get('node-attribute', '#uname') != '#uname':
@@ -190,6 +197,8 @@ class Constraints:
             return
         if {node.get('rsc-role'), node.get('with-rsc-role')} & {'Slave', 'Unpromoted', 'Stopped'}:
             self.lost(node, 'this role does not exist here')
+            for target in self.refs(node, 'rsc') if node.get('rsc') and score > 0 and self.follows_roles(node) else []:
+                hold(target, 'it belongs beside a copy that is not promoted')
             return
         pairs = [(a, b) for a in self.refs(node, 'rsc') for b in self.refs(node, 'with-rsc')] if node.get('rsc') else []
         before = []
@@ -204,7 +213,10 @@ class Constraints:
             self.lost(node, 'its score is 0, so it has no effect')
             return
         for a, b in pairs:
-            if a is not b:
+            if a is not b and 0 < score < INFINITY and getattr(b, 'roles', False):
+                self.remark(node, f'{a.id} is always where {b.id} is promoted, as if the score were INFINITY')
+                self.together.append((a, b, INFINITY, node))
+            elif a is not b:
                 (self.together if score > 0 else self.apart).append((a, b, score, node))
 
     def take_order(self, node):

@@ -215,6 +215,9 @@ class Pacemaker:
         for group in source.groups:
             name = bare(group.made['name'])
             tops = [self.top(unit.node) for unit in group.units]
+            if name in groups and any(unit.roles for unit in group.units):
+                raise Stopped(f'group {name} has a promoted resource, which is changed over by hand: see RESOURCES WITH ROLES in '
+                              'holdfast-from-pacemaker(7). Name the other groups')
             if name in groups:
                 self.ids[name] = list(dict.fromkeys(top.get('id') for top in tops))
                 self.multiple |= {top.get('id') for top in tops if top.tag not in ('group', 'primitive')}

@@ -215,7 +215,7 @@ class Pacemaker:
             self.cib.remark(first.node, f'it has autostart = false: {down}')
         elif any(unit.stopped for unit in group.units):
             made['autostart'] = Said(False, next(unit.stopped for unit in group.units if unit.stopped))
-        if self.place.goes_back(units):
+        if self.place.goes_back(units) and not any(unit.roles for unit in units):  # its score keeps it
             made['failback'] = 'auto'
         resources, last = [], {}
         for unit in group.units:

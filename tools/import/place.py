@@ -198,7 +198,10 @@ def order_groups(cib, groups):
     for first, then, mandatory, node in sorted(cib.orders, key=lambda order: not order[2]):
         ours, other = group_of[id(then)], group_of[id(first)]
         if ours is other:
-            if mandatory:
+            if then.roles and not first.roles:
+                cib.lost(node, f'{then.id} runs on all nodes, and cannot wait for what runs on one')
+                hold(then, f'it would not wait for {first.id}')
+            elif mandatory:
                 within.append((first, then))
             else:
                 cib.lost(node, 'within a group an order is always mandatory. Use depends')
