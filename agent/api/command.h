@@ -57,7 +57,7 @@ enum outcome {
 enum outcome command_look(struct host *host, struct command *command, ha_time now,
 			  char text[COMMAND_TEXT]);
 
-/* ocf.c: how long a group may be blocked so while its instances start, and their agents give a
+/* patience.c: how long a group may be blocked so while its instances start, and their agents give a
  * score (rule G48). */
 uint64_t ocf_patience_us(const struct config *config, uint16_t group, uint8_t block);
 

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* OcfExchange: what OCF agents keep in the cluster (docs/roles.md, G71). Another process reads,
  * merges and writes it. */
-#include "agent/api/command.h"
 #include "agent/api/internal.h"
 #include "include/ocf_roles.h"
-#include "include/resource.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/program.h"
@@ -136,17 +134,4 @@ void ctl_ocf_exchange(struct ctl_call *call, json_t *parameters, void *userdata)
 	}
 	*e = (struct exchange){api->exchanges, call, (uint32_t)r, TAKE_FD(output)};
 	api->exchanges = e;
-}
-
-uint64_t ocf_patience_us(const struct config *config, uint16_t group, uint8_t block)
-{
-	uint64_t us = 0;
-
-	for (uint16_t i = 0; block == GROUP_BLOCK_MISSING && i < config->n_resources; i++) {
-		const struct resource_config *r = &config->resources[i];
-
-		if (r->group == group && r->everywhere && r->type->tend && r->start_timeout_us > us)
-			us = r->start_timeout_us;
-	}
-	return us;
 }

@@ -1141,7 +1141,7 @@ static const struct {
 	 "g1 is not started: an exclusion rule"},
 	{"blocked: unfit", blocked_unfit, VERDICT_DOWN, "g1 is not started: a monitor reports"},
 	{"blocked: missing", blocked_missing, VERDICT_DOWN,
-	 "g1 is not started: an interface or program"},
+	 "g1 is not started: something that it needs"},
 	{"disk in use on a spare node", disk_in_use, VERDICT_UNPROTECTED,
 	 "two nodes that write to it destroy it. To free it there: umount /mnt"},
 	{"blocked: disk in use", blocked_in_use, VERDICT_DOWN,
