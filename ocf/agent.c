@@ -203,6 +203,13 @@ void agent_is_told(struct ocf *o)
 	(void)json_object_del(o->memory, "fell");
 }
 
+int agent_follows(struct ocf *o, const char *node)
+{
+	return cluster_keep(
+		o, change_one,
+		&(struct setting){{LIFETIME_REBOOT, o->self, VALUE_FOLLOWS}, *node ? node : NULL});
+}
+
 /* In the order of Pacemaker. */
 bool agent_catch_up(struct ocf *o)
 {
@@ -219,6 +226,8 @@ bool agent_catch_up(struct ocf *o)
 		if (active != names_have(field_array(o->memory, "active"), node))
 			any |= tell_both(o, active ? "start" : "stop", node);
 	}
+	if (agent_follows(o, is) < 0)
+		return any; /* it is told again */
 	any |= other && tell_both(o, "promote", is);
 	agent_is_told(o);
 	return any;

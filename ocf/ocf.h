@@ -71,6 +71,8 @@ struct operation {
 void agent_notify(struct ocf *o, const char *type, const struct operation *operation);
 /* Tells it what has happened on other nodes since it was told last. True: something has. */
 bool agent_catch_up(struct ocf *o);
+/* Rule G79: notes whom its instance follows, "" for nobody. -errno. */
+int agent_follows(struct ocf *o, const char *node);
 /* It knows how things are now. */
 void agent_is_told(struct ocf *o);
 

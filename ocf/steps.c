@@ -126,9 +126,24 @@ static int note_stopped(struct ocf *o, const void *)
 	return 0;
 }
 
+/* Rule G79. */
 static int note_started(struct ocf *o, const void *)
 {
+	const char *promoted = o->promotable ? scene_promoted(SCENE(o)) : "";
+	const json_t *name;
+	size_t i;
+
 	values_forget(o->values, o->self, scene_epoch(SCENE(o)));
+	json_array_foreach (o->nodes, i, name) {
+		const char *node = json_string_value(name);
+		const char *follows = values_get(o->values, REBOOT(node, VALUE_FOLLOWS));
+
+		if (follows && strcmp(follows, o->self) == 0)
+			return ocf_fail(o, -EAGAIN, "%s still takes it for the promoted one", node);
+	}
+	if (*promoted)
+		values_set(o->values, REBOOT(o->self, VALUE_FOLLOWS), promoted,
+			   scene_epoch(SCENE(o)));
 	set_value(o, o->self, VALUE_UP, "1");
 	return 0;
 }
@@ -295,6 +310,7 @@ static int stop(struct ocf *o)
 	code = act(o, "stop");
 	if (code != GOOD)
 		return code;
+	(void)agent_follows(o, ""); /* else with the next tending */
 	if (promoted)
 		remember(o, "fell", json_true());
 	remember(o, "promoted", json_false());

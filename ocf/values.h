@@ -26,6 +26,8 @@ enum lifetime { LIFETIME_REBOOT, LIFETIME_FOREVER };
 #define VALUE_BEHIND "@behind" /* the node that was promoted without it (G75) */
 #define VALUE_BANNED "@banned" /* by its agent */
 #define VALUE_WORD   "@word"   /* the epoch in which a person has allowed its promotion (G78) */
+/* And one until a reboot: the promoted node whose data its instance may take (G79). */
+#define VALUE_FOLLOWS "@follows"
 
 #define VALUE_NAME_MAX 200
 

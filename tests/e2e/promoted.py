@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Unchanged OCF agents promote real servers (docs/roles.md, G71 to G78). What counts is the data that clients get."""
+"""Unchanged OCF agents promote real servers (docs/roles.md, G71 to G79). What counts is the data that clients get."""
 import contextlib
 import glob
 import os
@@ -242,6 +242,8 @@ def ocf_failures(_):
         with contextlib.suppress(FileNotFoundError):
             os.unlink(f'{c.home(a)}/dump.rdb')
         os.kill(pid(a), signal.SIGKILL)
+        c.wait('a new server', lambda: os.path.exists(f'{c.home(a)}/appendonlydir'))
+        check(not [n for n in rest if a in c.ask(n, 'role').split()], 'nobody follows it when it starts')
         b = c.serving(rest[0], rest)
         c.put('second', *c.names)
         check(c.keys() == ['first', 'second'], c.keys())
