@@ -578,7 +578,7 @@ static void test_monitor(void **state)
 	(void)find(&x, 2, EVENT_GROUP_ONLINE);
 	for (size_t i = 0; i < x.n_steps; i++)
 		assert_int_not_equal(x.steps[i].record->number, j.records[2].number);
-	assert_non_null(strstr(x.evidence[0], "what monitor http checks on n1 has failed"));
+	assert_non_null(strstr(x.evidence[0], "monitor http reports a failure on n1"));
 }
 
 /* A restart in place that helped is a story of its own, unless there is a failover to tell. */
