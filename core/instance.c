@@ -52,7 +52,8 @@ void core_instance_facts(const struct core *c, uint16_t resource, struct instanc
 			  !row_stops(row, (unsigned int)resource - g->first) &&
 			  place_listed(c, group, c->self) && site_may_run(c, group),
 		.leaves = own(c)->mode == NODE_MODE_STOPPING || own(c)->mode == NODE_MODE_STOPPED,
-		.needed = row->wanted == WANTED_ONLINE && row->owner == NODE_NONE,
+		.needed = row->wanted == WANTED_ONLINE &&
+			  (row->owner == NODE_NONE || copies_is_volume(c, resource)),
 	};
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
 		ret->alone |= depends(&c->cfg.resources[resource], i) && !c->resources[i].standby;

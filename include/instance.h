@@ -46,7 +46,7 @@ struct instance_facts {
 	bool settled; /* a member with a lease that knows the rows, not in maintenance mode */
 	bool wanted;  /* it is to run here, by the rows */
 	bool leaves;  /* this node stops its service */
-	bool needed;  /* its group is wanted and has no node */
+	bool needed;  /* its group is wanted and has no node, or has no protection without it */
 	bool alone;   /* what it depends on is not up: it does not start, */
 	bool used;    /* or what depends on it is: it does not stop */
 	bool leased;  /* known to the shell: a lease is valid at this moment */

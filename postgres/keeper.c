@@ -498,7 +498,7 @@ static const char *problem_of(const struct keeper *k)
 	const struct seen *seen = &k->prober.seen;
 
 	for (size_t i = 0; i < sizeof retries / sizeof(struct retry *); i++)
-		if (retry_lasts(retries[i]))
+		if (retry_lasts(retries[i]) && !(retries[i] == &k->starts && seen->asked.us))
 			return retries[i]->why;
 	if (seen->asked.us && !seen->durable)
 		return "commits would not wait for a standby. Set synchronous_commit = on";

@@ -2,7 +2,7 @@
 #include "postgres/primary.h"
 
 /* For the former primary to start as a standby. */
-#define FOLLOW_US (2 * USEC_PER_SEC)
+#define FOLLOW_US USEC_PER_SEC
 /* A server that is dying loses its standby first, which then must not count as old. */
 #define GAP_US (250 * USEC_PER_MSEC)
 

@@ -159,7 +159,7 @@ static void test_patience(void **)
 	struct primary p;
 
 	primary_begin(&p, true, HA_TIME_ZERO);
-	look(&p, 1900, 10, 0);
+	look(&p, 900, 10, 0);
 	assert_true(p.in_sync && !p.followed); /* the former primary is still starting */
 	look(&p, 2000, 10, 10);
 	assert_true(p.in_sync && p.followed);
