@@ -107,6 +107,9 @@ static void update_state(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups[group];
 	uint8_t state = group_state(c, g);
+	/* a resource that was lost starts again without a new goal */
+	ha_time began =
+		state == GROUP_ONLINE ? ha_time_max(g->goal_since, g->since) : g->goal_since;
 	bool astray;
 
 	if (state == g->state)
@@ -122,7 +125,7 @@ static void update_state(struct core *c, uint16_t group)
 		return; /* nobody takes it for stopped, who did not take it for running */
 	group_say(c, state == GROUP_ONLINE ? EVENT_GROUP_ONLINE : EVENT_GROUP_OFFLINE, group,
 		  c->self, g->restarting ? (uint8_t)CAUSE_RESTART : g->cause,
-		  ha_time_since(c->now, g->goal_since));
+		  ha_time_since(c->now, began));
 }
 
 /*

@@ -346,6 +346,22 @@ static void test_node_stop_waits(void **state)
 
 /* ---- O1, O3 ---- */
 
+/* Not the time since the group came here. */
+static void test_time_of_a_restart(void **)
+{
+	struct world *w = two_groups(3, 0);
+	unsigned int before;
+
+	start_all(w);
+	run_until(w, 10 * SECOND, NULL);
+	before = w->seen[EVENT_GROUP_ONLINE];
+	lose(w, 0, 1);
+	run_until(w, SECOND, NULL);
+	assert_int_equal(w->seen[EVENT_GROUP_ONLINE], before + 1);
+	assert_true(w->last[EVENT_GROUP_ONLINE].arg[1] < SECOND);
+	world_free(w);
+}
+
 static void test_suspended(void **state)
 {
 	struct world *w = two_groups(3, 0);
@@ -489,6 +505,7 @@ int main(void)
 		cmocka_unit_test(test_stop_waits_not_for_ever),
 		cmocka_unit_test(test_stop_does_not_wait),
 		cmocka_unit_test(test_node_stop_waits),
+		cmocka_unit_test(test_time_of_a_restart),
 		cmocka_unit_test(test_suspended),
 		cmocka_unit_test(test_cluster_stop_in_good_order),
 		cmocka_unit_test(test_server_stop_does_not_wait_for_others),
