@@ -18,6 +18,7 @@
 #define NOTE_SIZE 128 /* within a sector: written whole, or not at all */
 #define CONTROL	  "global/pg_control"
 #define SIGNAL	  "standby.signal"
+#define BACKUP	  "backup_label"
 #define OF_INITDB 3 /* template0, template1 and postgres */
 
 static const char *const words[DATA_STATE_COUNT_] = {"foreign", "copying", "rewound", "copied",
@@ -78,6 +79,15 @@ static void check_other(struct data *data)
 		data->note.state = DATA_AHEAD;
 }
 
+/* pg_basebackup writes the label first, and the control file last. pg_rewind keeps that file. */
+static bool is_our_copy(const struct data *data)
+{
+	char path[PATH_MAX], text[512];
+
+	read_start(inside(data, BACKUP, path), text, sizeof text);
+	return strstr(text, "\nLABEL: " DATA_LABEL "\n");
+}
+
 void data_look(struct data *data)
 {
 	char path[PATH_MAX], text[NOTE_SIZE + 1];
@@ -88,12 +98,16 @@ void data_look(struct data *data)
 	identify(data, &real);
 	if (data_note_parse(text, note) < 0 || note->id != data->id)
 		*note = (struct data_note){0};
-	if (note->state == DATA_COPYING)
+	if (note->state == DATA_COPYING && (!real.inode || is_our_copy(data)))
 		return;
 	if (note->inode != real.inode || note->born_s != real.born_s)
 		note->state = DATA_FOREIGN;
 	/* it was promoted, and not by us */
 	if (note->state == DATA_WHOLE && access(inside(data, SIGNAL, path), F_OK) < 0)
+		note->state = DATA_FOREIGN;
+	/* a backup was written over it, file by file; one that a person has chosen is ahead */
+	if ((note->state == DATA_WHOLE || note->state == DATA_FORKED) &&
+	    access(inside(data, BACKUP, path), F_OK) == 0)
 		note->state = DATA_FOREIGN;
 	check_other(data);
 }
@@ -171,6 +185,21 @@ static unsigned int scan(const struct data *data, const char *folder, const char
 	if (dir)
 		(void)closedir(dir);
 	return n;
+}
+
+bool data_is_empty(const struct data *data)
+{
+	DIR *dir = opendir(data->path);
+	const struct dirent *entry;
+	bool empty = true;
+
+	if (!dir)
+		return errno == ENOENT;
+	while (empty && (entry = readdir(dir)))
+		empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+			strcmp(entry->d_name, "lost+found") == 0;
+	(void)closedir(dir);
+	return empty;
 }
 
 bool data_has_databases(const struct data *data)

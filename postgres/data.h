@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define DATA_LABEL "a new copy by Holdfast" /* tells it from a backup of people */
+
 enum data_state {
 	DATA_FOREIGN, /* no note, or one about other data: they are never removed */
 	DATA_COPYING, /* half written */
@@ -49,6 +51,8 @@ _must_check_ int data_mark(struct data *data, enum data_state state);
 unsigned int data_version(const struct data *data);
 /* What all copies of a database have in common, and no other one; 0: not known. */
 uint64_t data_identity(const struct data *data);
+/* There is nothing to lose, or no directory. */
+bool data_is_empty(const struct data *data);
 /* More than initdb makes. */
 bool data_has_databases(const struct data *data);
 /* The newest one that it knows of. */

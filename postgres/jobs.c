@@ -180,11 +180,13 @@ enum job_verdict job_verdict_of(const struct comparison *c)
 	return c->seen.own < c->their_start ? VERDICT_COPY : VERDICT_STREAM;
 }
 
+/* As for replication: clients may have taken all other connections. */
 static PGconn *connect_other(const char *address)
 {
 	char words[PATH_MAX];
 
-	server_address(task.place, address, words, sizeof words);
+	server_address(task.place, address, words, sizeof words - 64);
+	(void)snprintf(words + strlen(words), 64, " replication=database");
 	return PQconnectdb(words);
 }
 
@@ -221,7 +223,7 @@ static int compare_with(PGconn *conn)
 	struct comparison c = {
 		.state = related || data->note.state == DATA_COPYING ? data->note.state
 								     : DATA_FOREIGN,
-		.empty = !data_version(data) && data->note.state != DATA_COPYING,
+		.empty = data_is_empty(data),
 		.chosen_anew = task.leave->chosen && task.leave->chosen != data->note.chosen,
 		.timeline = data_timeline(data),
 		.seen = *task.seen};
@@ -302,7 +304,8 @@ static int run_copy(void)
 	char source[PATH_MAX];
 	const char *const words[] = {"--pgdata",      task.place->data.path, "--dbname",
 				     source,	      "--checkpoint=fast",   "--progress",
-				     "--no-password", "--no-manifest"};
+				     "--no-password", "--no-manifest",	     "--label",
+				     DATA_LABEL};
 	int r = data_remove(&task.place->data);
 
 	if (r < 0)

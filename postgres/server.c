@@ -174,6 +174,11 @@ static void make_command(const struct place *place, const char *ask, struct comm
 				    "--full_page_writes=on",
 				    "--restart_after_crash=off",
 				    "--recovery_target_timeline=latest",
+				    "--recovery_target=", /* a restore leaves these behind */
+				    "--recovery_target_lsn=",
+				    "--recovery_target_name=",
+				    "--recovery_target_time=",
+				    "--recovery_target_xid=",
 				    "--primary_slot_name=",
 				    ask ? "-C" : NULL,
 				    ask,

@@ -2,6 +2,7 @@
 /* The keeper of a PostgreSQL (docs/postgres.md), without a server. */
 #include "postgres/jobs.h"
 #include "postgres/primary.h"
+#include "util/file.h"
 
 #include <fcntl.h>
 #include <setjmp.h>
@@ -234,6 +235,7 @@ static enum data_state state_as(uint32_t id, const char *other)
 
 static void test_note(void **)
 {
+	static const char label[] = "BACKUP FROM: primary\nLABEL: " DATA_LABEL "\n";
 	char folder[] = "/tmp/holdfast-test-XXXXXX", kept[PATH_MAX];
 	struct data data = {.path = "./main", .id = 7};
 
@@ -251,8 +253,20 @@ static void test_note(void **)
 	assert_int_equal(state_as(7, "n3"), DATA_AHEAD);
 	make_file("main/global/pg_control"); /* of a backup */
 	assert_int_equal(state_as(7, "n2"), DATA_FOREIGN);
+	assert_int_equal(data_mark(&data, DATA_WHOLE), 0);
+	make_file("main/backup_label"); /* of one that was written into the files that are there */
+	assert_int_equal(state_as(7, "n2"), DATA_FOREIGN);
+	assert_int_equal(data_mark(&data, DATA_AHEAD), 0); /* it was chosen */
+	assert_int_equal(state_as(7, "n2"), DATA_AHEAD);
 	assert_int_equal(data_mark(&data, DATA_COPYING), 0);
+	assert_int_equal(state_as(7, "n2"), DATA_COPYING);
+	make_file("main/global/pg_control"); /* of one in the place of half a copy */
+	assert_int_equal(state_as(7, "n2"), DATA_FOREIGN);
+	assert_int_equal(file_put("main/backup_label", label, strlen(label), NULL), 0);
+	assert_int_equal(state_as(7, "n2"), DATA_COPYING);
+	assert_false(data_is_empty(&data)); /* though it has no PG_VERSION */
 	assert_int_equal(data_remove(&data), 0);
+	assert_true(data_is_empty(&data));
 	assert_int_equal(state_as(7, "n2"), DATA_COPYING);
 	assert_int_equal(data_put_aside(&data, kept), 0);
 	assert_int_equal(rmdir(kept), 0);
