@@ -32,6 +32,15 @@ static bool is_settled(const struct core *c, uint16_t group)
 	       (epoch ? epoch == own(c)->installed.epoch : forget_has_caught_up(c));
 }
 
+/* The row says so until the group is given to somebody, which may wait for its instances. */
+static bool is_paused(const struct core *c, uint16_t group)
+{
+	const struct group_intent *row = &c->intents[group];
+
+	return row->paused &&
+	       (row->owner != NODE_NONE || own(c)->pending_hash || pause_lasts(c, group));
+}
+
 static bool depends(const struct core_resource_config *cfg, uint16_t on)
 {
 	for (uint8_t d = 0; d < cfg->n_deps; d++)
@@ -48,7 +57,7 @@ void core_instance_facts(const struct core *c, uint16_t resource, struct instanc
 
 	*ret = (struct instance_facts){
 		.settled = is_settled(c, group),
-		.wanted = row->wanted == WANTED_ONLINE && !row->paused &&
+		.wanted = row->wanted == WANTED_ONLINE && !is_paused(c, group) &&
 			  !row_stops(row, (unsigned int)resource - g->first) &&
 			  place_listed(c, group, c->self) && site_may_run(c, group),
 		.leaves = own(c)->mode == NODE_MODE_STOPPING || own(c)->mode == NODE_MODE_STOPPED,
