@@ -4,6 +4,7 @@
 #include "include/copies.h"
 
 #include <stdio.h>
+#include <string.h>
 
 /* The resource was told to stop, and does not: its own stop program need not be what helps. */
 static bool is_stuck(const struct host *host, uint16_t resource, uint8_t node)
@@ -28,6 +29,31 @@ static bool loses_copy(const struct config *from, const struct config *to, uint1
 	       config_copy_of(to, &to->volumes[now], node) != CONFIG_COPY_USED;
 }
 
+static bool is_named(const struct config *config, const struct group_config *group,
+		     const char *node)
+{
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		if (strcmp(config->nodes[group->nodes[i]].name, node) == 0)
+			return true;
+	return false;
+}
+
+/* The database that this resource is has no copy on that node any more. */
+static bool loses_database(const struct config *from, const struct config *to, uint16_t resource,
+			   uint8_t node)
+{
+	for (uint8_t i = 0; i < from->n_databases; i++)
+		for (uint8_t k = 0; k < to->n_databases; k++) {
+			const struct group_config *group =
+				&to->groups[to->resources[to->databases[k].resource].group];
+
+			if (from->databases[i].resource == resource &&
+			    from->databases[i].id == to->databases[k].id)
+				return !is_named(to, group, from->nodes[node].name);
+		}
+	return false;
+}
+
 bool apply_can_take(const struct host *host, const struct config *config, uint8_t node, bool leave,
 		    char why[APPLY_PROBLEM])
 {
@@ -36,13 +62,15 @@ bool apply_can_take(const struct host *host, const struct config *config, uint8_
 	for (uint16_t i = 0; i < from->n_resources; i++) {
 		const struct resource_config *r = &from->resources[i];
 		const char *group = from->groups[r->group].name, *at = from->nodes[node].name;
+		enum resource_state state = core_resource_state(host->core, i, node);
 		enum config_fate fate;
 
-		if (core_resource_state(host->core, i, node) == RESOURCE_OFFLINE)
+		if (state == RESOURCE_OFFLINE)
 			continue;
-		if (loses_copy(from, config, i, node)) {
+		if (loses_copy(from, config, i, node) ||
+		    (state != RESOURCE_STANDBY && loses_database(from, config, i, node))) {
 			(void)snprintf(why, APPLY_PROBLEM,
-				       "group %s uses the copy of a volume on %s, which is to go. "
+				       "group %s uses the copy of its data on %s, which is to go. "
 				       "Move it first: holdfast group move %s",
 				       group, at, group);
 			return false;
