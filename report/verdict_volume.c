@@ -90,8 +90,14 @@ static void add_copy(const struct verdict_facts *f, const struct verdict_volume 
 	const char *name = f->nodes[node].name, *word = verdict_copy(f, volume, node);
 	char how[VERDICT_NAMES_SIZE];
 
-	if (strcmp(word, "complete") == 0 || !f->nodes[node].member)
+	if (!f->nodes[node].member)
 		return; /* who is away is told of elsewhere */
+	if (strcmp(word, "complete") == 0) {
+		if (volume->database && volume->trouble[node]) /* it may not take over */
+			verdict_worse(v, VERDICT_UNPROTECTED, "database %s has a problem on %s: %s",
+				      volume->name, name, volume->trouble[node]);
+		return;
+	}
 	describe(volume, node, word, how);
 	verdict_worse(v, VERDICT_UNPROTECTED,
 		      "%s %s has only one complete copy: the copy on %s cannot be used (%s)%s%s",
@@ -107,6 +113,13 @@ static void add_broken(const struct verdict_facts *f, const struct verdict_volum
 	const char *trouble = volume->trouble[node];
 	char way_out[2 * NAME_SIZE + 96] = "";
 
+	if (volume->database && volume->on[node].copy == COPY_OLD) {
+		verdict_worse(v, VERDICT_DOWN,
+			      "database %s: the data on %s were replaced, as by a restore. To use "
+			      "them: holdfast postgres promote %s %s --accept-data-loss",
+			      volume->name, f->nodes[node].name, volume->name, f->nodes[node].name);
+		return;
+	}
 	if (other != NODE_NONE)
 		(void)snprintf(way_out, sizeof way_out,
 			       ". If they are lost for good: holdfast %s promote %s %s "
@@ -125,6 +138,13 @@ static void add_old(const struct verdict_facts *f, const struct verdict_volume *
 	char names[VERDICT_NAMES_SIZE], since[DURATION_STRLEN];
 
 	(void)verdict_names(f, newest, names);
+	if (half && volume->database) { /* no server starts on that */
+		verdict_worse(v, VERDICT_DOWN,
+			      "database %s: the copy on %s is half written. Start %s, or, if it is "
+			      "lost for good, restore a backup: man holdfast-postgres",
+			      volume->name, f->nodes[node].name, names);
+		return;
+	}
 	verdict_worse(v, VERDICT_DOWN,
 		      "%s %s: the copy on %s %s%s%s, %s %s newer data. Start %s, or, if it is "
 		      "lost for good: holdfast %s promote %s %s --accept-data-loss",

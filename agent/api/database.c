@@ -22,6 +22,8 @@ json_t *status_database(struct api *api, size_t index, ha_time)
 		status = "Offline";
 	else if (verdict.level == VERDICT_DOWN || group->current == NODE_NONE)
 		status = "Error";
+	else if (!fact->on[group->current].with) /* its group is there, but no primary */
+		status = "Offline";
 	else if (verdict.level != VERDICT_HEALTHY || fact->complete != fact->copies)
 		status = "Caution";
 	return status_json(database, .name = fact->name, .status = status,

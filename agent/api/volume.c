@@ -32,12 +32,23 @@ static uint32_t id_of(const struct config *config, const struct event *event)
 	return 0;
 }
 
+/* A new agent tells the problems of its databases anew, but not that a former one is over. */
+static void forget_troubles(struct api *api, uint8_t node)
+{
+	for (size_t i = 0; i < sizeof api->troubles / sizeof *api->troubles; i++)
+		if (api->troubles[i].node == node &&
+		    config_volume_by_id(api->host->config, api->troubles[i].id) < 0)
+			api->troubles[i].id = 0;
+}
+
 void volumes_heard(struct api *api, const struct event *event)
 {
 	const struct config *config = api->host->config;
 	struct volume_trouble *free = NULL;
 	uint32_t id = id_of(config, event);
 
+	if (event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED)
+		forget_troubles(api, event->origin);
 	if (!id || event->node >= NODES_MAX)
 		return;
 	for (size_t i = 0; i < sizeof api->troubles / sizeof *api->troubles; i++) {

@@ -97,6 +97,13 @@ static void volume_trouble(struct verdict_facts *f)
 	f->volumes[0].trouble[1] = "the disk does not answer";
 }
 
+static void database_paused(struct verdict_facts *f)
+{
+	volume(f);
+	f->volumes[0].database = true;
+	f->volumes[0].trouble[1] = "it does not replay the log";
+}
+
 static void volume_full(struct verdict_facts *f)
 {
 	volume(f);
@@ -148,6 +155,14 @@ static void volume_in_doubt(struct verdict_facts *f)
 	volume_old(f);
 	f->volumes[0].doubt = true;
 	f->volumes[0].old_us = 0;
+}
+
+static void database_half(struct verdict_facts *f)
+{
+	volume_old(f);
+	f->volumes[0].database = true;
+	f->volumes[0].intent.word = 1;
+	f->volumes[0].on[0].copy = f->volumes[0].on[1].copy = COPY_PARTIAL;
 }
 
 /* Its newest data are on a disk that fails. */
@@ -1103,6 +1118,9 @@ static const struct {
 	 "2 min left)"},
 	{"volume: a copy fails", volume_trouble, VERDICT_UNPROTECTED,
 	 "the copy on n2 cannot be used (failed): the disk does not answer"},
+	{"database: a complete copy has a problem", database_paused, VERDICT_UNPROTECTED,
+	 "database db has a problem on n2: it does not replay the log"},
+	{"database: half a copy is left", database_half, VERDICT_DOWN, "restore a backup"},
 	{"volume: no room", volume_full, VERDICT_UNPROTECTED,
 	 "the thin pool of volumes on this node is 93 % full"},
 	{"volume: split", volume_split, VERDICT_UNPROTECTED, "holdfast volume heal db --keep NODE"},
