@@ -294,11 +294,22 @@ static enum cli_exit follow(struct cli *cli, const struct plan *plan)
 			plan->name, *said ? ": " : "", said);
 }
 
+/* Whoever repeats the command may be on the wrong node. */
+static enum cli_exit confirm_own(struct cli *cli, const struct plan *plan)
+{
+	text_print(cli->err,
+		   "Database %s will have the data of %s. On the other node, the data directory is "
+		   "renamed, and replaced by a copy.\n",
+		   plan->name, plan->self);
+	return confirm_ask(cli, "--yes", "Use these data");
+}
+
 enum cli_exit cli_postgres_create(struct cli *cli, const struct cli_args *args)
 {
 	_cleanup_json_ json_t *status = NULL;
 	struct plan plan = {.name = args->arg[0] ? args->arg[0] : "db",
 			    .standby = cli_value(args, "standby")};
+	const json_t *database;
 	enum cli_exit code;
 
 	if (cli->host)
@@ -309,8 +320,11 @@ enum cli_exit cli_postgres_create(struct cli *cli, const struct cli_args *args)
 	if (code != CLI_OK)
 		return code;
 	plan.self = field_string(status, "self");
-	if (!field_find(status, "databases", plan.name))
+	database = field_find(status, "databases", plan.name);
+	if (!database)
 		code = add_group(cli, args, status, &plan);
+	else if (!field_bool(database, "created") && !cli_has(args, "yes"))
+		code = confirm_own(cli, &plan);
 	return code == CLI_OK ? follow(cli, &plan) : code;
 }
 

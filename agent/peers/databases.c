@@ -82,8 +82,6 @@ static void tell_core(const struct copy *copy)
 	uint8_t other = other_of(host, database);
 	bool in_sync = r->in_sync && strcmp(r->other, host->config->nodes[other].name) == 0;
 
-	if (r->copy == COPY_UNKNOWN)
-		return;
 	host->post(host,
 		   &(struct core_event){
 			   .type = CORE_EVENT_VOLUME,
@@ -254,6 +252,21 @@ static void find_keeper(struct copy *copy, const struct database_config *databas
 		hang_up(copy);
 }
 
+/* People restore backups while the group is stopped: the next keeper says what is there then. */
+static void forget_stopped(struct copy *copy, const struct database_config *database, ha_time now)
+{
+	const struct host *host = copy->all->host;
+	struct core_volume_info volume;
+	struct core_group_info group;
+
+	core_group_info(host->core, host->config->resources[database->resource].group, now, &group);
+	core_volume_info(host->core, config_database_volume(host->config, database), &volume);
+	if (group.intent.wanted != WANTED_OFFLINE || !node_mask_has(volume.complete, host->self))
+		return;
+	copy->report.copy = COPY_UNKNOWN;
+	tell_core(copy);
+}
+
 void databases_settle(struct databases *d, ha_time now)
 {
 	for (size_t i = 0; d->host->config->n_databases && d->host->core && i < VOLUMES_MAX; i++) {
@@ -263,6 +276,8 @@ void databases_settle(struct databases *d, ha_time now)
 
 		if (database && copy->fd < 0)
 			find_keeper(copy, database, now);
+		if (database && copy->fd < 0 && copy->report.copy == COPY_WHOLE)
+			forget_stopped(copy, database, now);
 		if (!database || copy->fd < 0)
 			continue;
 		news = gather(copy, database, now);
@@ -280,7 +295,8 @@ void databases_allow(struct databases *d, const struct core_action *action)
 	if (!copy)
 		return;
 	copy->leave = action->volume;
-	tell_core(copy);
+	if (copy->report.copy != COPY_UNKNOWN)
+		tell_core(copy);
 }
 
 /* ---- life cycle ---- */

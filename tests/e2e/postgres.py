@@ -86,8 +86,8 @@ class Databases(Cluster):
             self.wait_members(node, self.names)
         return self
 
-    def create(self):
-        said = self.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--yes').stdout
+    def create(self, *more):
+        said = self.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--yes', *more).stdout
         self.ask(ledger.Ledger.TABLE)
         return said
 
@@ -98,13 +98,13 @@ class Databases(Cluster):
             self.ledger.add_writer(node, self.ns(node), '127.0.0.1', patience=2, pause=0.1)
         self.wait_written()
 
-    def change(self, old, new):
+    def change(self, old, new, *more):
         """Of the configuration in force, which it returns as it was."""
         with open(f'{self.dir}/n1/conf', encoding='utf-8') as f:
             text = f.read()
         with open(f'{self.dir}/next.conf', 'w', encoding='utf-8') as f:
             f.write(text.replace(old, new))
-        self.cli('n1', 'config', 'apply', f'{self.dir}/next.conf', '--yes')
+        self.cli('n1', 'config', 'apply', f'{self.dir}/next.conf', '--yes', *more)
         return text
 
     def ask(self, text, node=None):
@@ -201,14 +201,15 @@ def pair(**kw):
 
 def postgres_created(_):
     """From two servers as installed, one with data, to a pair; planned switches; what is changed while it serves."""
-    with Databases() as c:
+    with Databases(witnesses=()) as c:
         c.set_up()
         for node in c.PAIR:
             c.start_own(node)
         c.ask("CREATE TABLE before AS SELECT 'from before' AS word", 'n1')
-        refused = c.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', check=False)
+        c.ask("ALTER SYSTEM SET recovery_target_time = '2020-01-01'", 'n1')  # as a restore leaves it: no replay may end there
+        refused = c.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--standby', 'n2', check=False)
         check(refused.returncode and 'restarts as the primary' in refused.stderr and not c.status('n1')['databases'], refused.stderr)
-        said = c.create()
+        said = c.create('--standby', 'n2')
         check('database db runs on n1, with a synchronous standby on n2' in said, said)
         check(c.ask('SELECT word FROM before') == ['from before'] and len(c.kept('n2')) == 1 and not c.kept('n1'), 'the data of both are there')
         with open(f'{c.dir}/n2/etc/{c.version}/main/start.conf', encoding='ascii') as f:
@@ -232,6 +233,10 @@ def postgres_created(_):
         check(len([line for line in text[text.index('groups'):].splitlines() if line.strip()]) <= 12, text)
         c.settle()
         check([c.postmaster(n) for n in c.PAIR] == before, 'no server was restarted')
+        with open(f'{c.dir}/next.conf', 'w', encoding='utf-8') as f:
+            f.write(text.replace('[ "n1", "n2" ]', '[ "n1", "n3" ]'))
+        refused = c.cli('n1', 'config', 'apply', f'{c.dir}/next.conf', '--yes', check=False)
+        check(refused.returncode and 'Move it first' in refused.stderr, f'the node of the primary stays in the group: {refused.stderr}')
         # a standby that hangs, on a node that does not
         c.send('n1', 'postgres', signal.SIGSTOP)
         c.wait_said('n3', 'the copy on n1 cannot be used (old')
@@ -247,6 +252,8 @@ def postgres_created(_):
             c.wait('its server to stop', lambda n=node: not c.processes_of(n, 'postgres'))
             c.cli('n3', 'server', 'start', node, '--wait')
             c.settle()
+        c.cli('n3', 'resource', 'stop', 'db')
+        c.wait('the status to say that nobody serves', lambda: c.database('n3')['status'] == 'Offline')
         c.cli('n3', 'group', 'stop', 'db', '--wait')
         c.wait('both to stop', lambda: not any(c.processes_of(n, 'postgres') for n in c.PAIR))
         c.cli('n3', 'group', 'start', 'db', '--wait')
@@ -298,6 +305,8 @@ def postgres_mended(_):
     """What people and disks do to the copies, and what the cluster forgets."""
     with Databases() as c:
         c.set_up()
+        for node in c.PAIR:  # as if clients had taken all connections
+            c.add_line(node, 'postgresql.conf', 'superuser_reserved_connections = 99')
         c.start_own('n2')
         c.ask('CREATE DATABASE theirs', 'n2')
         creation = c.spawn('n1', ['sh', '-c', f'{c.own_mounts("n1")} exec "$@"', 'sh', f'{BIN}/holdfast', '--socket', c.socket('n1'),
@@ -338,7 +347,27 @@ def postgres_mended(_):
         c.ask('SELECT pg_reload_conf()')
         c.wait('that to be undone', lambda: c.ask("SELECT count(*) FROM pg_file_settings WHERE setting = 'another'") == ['0'])
         c.settle()
-        # all state directories are lost while both copies are the same
+        # a backup is restored, as the manual says
+        c.cli('n3', 'group', 'stop', 'db', '--wait')
+        c.wait('both to stop', lambda: all(copy['state'] != 'complete' for copy in c.database('n3')['copies']) and
+               not any(c.processes_of(n, 'holdfast-keeper') for n in c.PAIR))
+        sh('cp', '-a', c.data('n1'), f'{c.data("n1")}.backup')
+        for node in c.PAIR:
+            shutil.rmtree(c.data(node))
+        os.rename(f'{c.data("n1")}.backup', c.data('n1'))
+        c.cli('n3', 'group', 'start', 'db')
+        c.wait_said('n1', 'the data on n1 were replaced')
+        c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
+        c.settle()
+        # it becomes another database, as by a major upgrade, and nobody's data are chosen without a question
+        with open(f'{c.dir}/n1/conf', encoding='utf-8') as f:
+            c.change(re.search(r' id = \d+;', f.read())[0], '', '--stop-groups')
+        c.wait('both copies to be looked at', lambda: [copy['state'] for copy in c.database('n2')['copies']] == ['old', 'old'])
+        refused = c.holdfast('n2', 'postgres', 'create', check=False)
+        check(refused.returncode and 'will have the data of n2' in refused.stderr, refused.stderr)
+        c.holdfast('n1', 'postgres', 'create', '--yes')
+        c.settle()
+        # all state directories are lost        # all state directories are lost while both copies are the same
         c.cli('n3', 'group', 'stop', 'db', '--wait')
         with open(f'{c.data("n1")}.holdfast', encoding='ascii') as f:
             same = f.read().startswith('whole')  # else n2 has stopped first
@@ -353,7 +382,7 @@ def postgres_mended(_):
             c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
         c.settle()
         c.check_rows('in the end')
-        return 'other databases, a late checkpointer, a lost log, a person, lost state: none of it has cost a row'
+        return 'other databases, a late checkpointer, a lost log, a person, a restore, lost state: none of it has cost a row'
 
 
 class FencedDatabases(Databases, Powered):
