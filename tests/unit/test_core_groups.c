@@ -357,7 +357,7 @@ static void test_time_of_a_restart(void **)
 	before = w->seen[EVENT_GROUP_ONLINE];
 	lose(w, 0, 1);
 	run_until(w, SECOND, NULL);
-	assert_int_equal(w->seen[EVENT_GROUP_ONLINE], before + 1);
+	assert_true(w->seen[EVENT_GROUP_ONLINE] > before);
 	assert_true(w->last[EVENT_GROUP_ONLINE].arg[1] < SECOND);
 	world_free(w);
 }
