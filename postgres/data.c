@@ -220,16 +220,18 @@ uint32_t data_timeline(const struct data *data)
 /* A line for each ancestor: its number, where it was left, and why. */
 uint64_t data_history_end(const char *history, uint32_t timeline)
 {
+	uint64_t end = 0;
+
 	for (const char *line = history; *line; line += strcspn(line, "\n")) {
 		uint32_t number, high, low;
 
 		line += strspn(line, "\n");
 		/* NOLINTNEXTLINE(cert-err34-c): the server has written it */
 		if (sscanf(line, "%" SCNu32 " %" SCNx32 "/%" SCNx32, &number, &high, &low) == 3 &&
-		    number == timeline)
-			return (uint64_t)high << 32 | low;
+		    (number == timeline || timeline == DATA_PARENT))
+			end = (uint64_t)high << 32 | low;
 	}
-	return 0;
+	return end;
 }
 
 /* ---- changes ---- */

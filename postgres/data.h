@@ -59,6 +59,7 @@ bool data_has_databases(const struct data *data);
 uint32_t data_timeline(const struct data *data);
 /* Where `timeline` ends, by the history file of a later one; 0: it is none of its ancestors. */
 uint64_t data_history_end(const char *history, uint32_t timeline);
+#define DATA_PARENT 0 /* as `timeline`: the last one in it */
 
 /* Whoever starts a server on these data gets one that writes nothing. */
 _must_check_ int data_make_standby(const struct data *data);

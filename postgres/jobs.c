@@ -24,6 +24,7 @@ static struct {
 	const struct postgres_leave *leave;
 	const struct seen *seen;
 	struct job_result *result;
+	bool starved;
 } task;
 
 /* Of a text from libpq its first line, and of that the end, where the reason is. */
@@ -121,8 +122,8 @@ static int make_role(PGconn *conn)
 		     "GRANT CONNECT ON DATABASE postgres TO " SERVER_ROLE "; "
 		     "GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), "
 		     "pg_stat_file(text, boolean), pg_read_binary_file(text), "
-		     "pg_read_binary_file(text, bigint, bigint, boolean), pg_control_system() "
-		     "TO " SERVER_ROLE,
+		     "pg_read_binary_file(text, bigint, bigint, boolean), pg_control_system(), "
+		     "pg_switch_wal() TO " SERVER_ROLE,
 		     verifier) < 0 ||
 	    !sql(conn, text))
 		return fail(PQerrorMessage(conn), "cannot create the role " SERVER_ROLE);
@@ -209,7 +210,20 @@ static bool ask_primary(PGconn *conn, struct comparison *c)
 	c->their_timeline = (uint32_t)number(result, 0);
 	c->their_start = number(result, 1);
 	c->fork = data_history_end(PQgetvalue(result, 0, 2), c->timeline);
+	c->their_birth = data_history_end(PQgetvalue(result, 0, 2), DATA_PARENT);
 	return true;
+}
+
+/*
+ * A log that ends in the middle of a record makes its server ask for the rest, at a place that the
+ * primary may not reach for days. Only what it finds there tells it to give the record up.
+ */
+static int pass_half_record(PGconn *conn, const struct comparison *c)
+{
+	if (!task.starved || !c->seen.at_end || c->seen.own > c->their_birth ||
+	    (sql(conn, "SELECT pg_switch_wal()") && sql(conn, "SELECT pg_current_xact_id()")))
+		return EXIT_SUCCESS;
+	return fail(PQerrorMessage(conn), "no new segment of the log on %s", task.leave->other);
 }
 
 static int compare_with(PGconn *conn)
@@ -241,7 +255,7 @@ static int compare_with(PGconn *conn)
 				"move the directory away");
 	task.result->version = (unsigned int)number(result, 2);
 	task.result->verdict = job_verdict_of(&c);
-	return EXIT_SUCCESS;
+	return task.result->verdict == VERDICT_STREAM ? pass_half_record(conn, &c) : EXIT_SUCCESS;
 }
 
 static int compare(void)
@@ -359,6 +373,7 @@ void job_start(struct job *job, enum job_kind kind, const struct place *place,
 	task.leave = leave;
 	task.seen = seen;
 	task.result = job->result;
+	task.starved = job->starved;
 	job->result->why[0] = '\0';
 	proc_watch_start(&job->process,
 			 &(struct proc_program){.name = "pg-job",

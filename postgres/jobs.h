@@ -42,6 +42,7 @@ struct comparison {
 	bool empty, chosen_anew;
 	uint32_t timeline, their_timeline;
 	uint64_t their_start; /* of the log that it still has */
+	uint64_t their_birth; /* where its timeline has begun */
 	uint64_t fork;	      /* where it has left our timeline; 0: it never was on it */
 	struct seen seen;
 };
@@ -51,6 +52,7 @@ struct job {
 	enum job_kind kind;
 	struct proc_watch process;
 	struct job_result *result; /* shared with it; stays for the next one */
+	bool starved; /* set by the caller, for JOB_COMPARE: streaming was tried in vain */
 	/* private */
 	struct proc_output output;
 	char printed[512];

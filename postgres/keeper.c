@@ -25,10 +25,11 @@
 #define CLIENTS_MAX  4
 #define QUICK_US     (10 * USEC_PER_MSEC) /* between looks, while somebody waits for a change */
 #define CALM_US	     (100 * USEC_PER_MSEC)
-#define HURRY_US     (3 * USEC_PER_SEC)	 /* for so long after a change the next one is expected */
-#define SILENT_US    (30 * USEC_PER_SEC) /* a server that answers nothing for so long hangs */
-#define STREAM_US    (3 * USEC_PER_SEC)	 /* for a standby to begin that */
-#define TELL_US	     (5 * USEC_PER_SEC)	 /* what fails for less is no problem yet */
+#define HURRY_US     (3 * USEC_PER_SEC)	   /* for so long after a change the next one is expected */
+#define SILENT_US    (30 * USEC_PER_SEC)   /* a server that answers nothing for so long hangs */
+#define STREAM_US    (3 * USEC_PER_SEC)	   /* for a standby to begin that */
+#define STEADY_US    (300 * USEC_PER_MSEC) /* a stream that is refused is there for a moment, too */
+#define TELL_US	     (5 * USEC_PER_SEC)	   /* what fails for less is no problem yet */
 #define PAUSE_MAX_US (60 * USEC_PER_SEC)
 
 enum order { ORDER_NONE, ORDER_PROMOTE, ORDER_DEMOTE, ORDER_STOP };
@@ -62,6 +63,7 @@ struct keeper {
 	/* of a standby */
 	char source[INET6_ADDRSTRLEN]; /* that it streams from; "": none */
 	ha_time streamed;	       /* it was told to, or seen to */
+	ha_time dry;		       /* it was seen without a stream */
 	enum job_verdict repair;       /* to be done when the server has ended */
 	bool same;		       /* as VERDICT_SAME */
 	/* of a primary */
@@ -305,16 +307,21 @@ static void watch_stream(struct keeper *k)
 {
 	const struct seen *seen = &k->prober.seen;
 
-	if (seen->theirs && ha_time_before(k->streamed, seen->asked)) {
+	if (!seen->theirs) {
+		k->dry = clock_boot();
+	} else if (ha_time_before(k->streamed, seen->asked) &&
+		   ha_time_since(seen->asked, k->dry) >= STEADY_US) {
 		k->streamed = seen->asked;
 		k->jobs = (struct retry){0};
+		k->job.starved = false;
 	}
 	if (!k->leave.follow)
 		k->source[0] = '\0';
-	if (!k->source[0] || !seen->at_end ||
+	if (!k->source[0] || !seen->at_end || seen->theirs ||
 	    ha_time_since(seen->asked, k->streamed) < (k->jobs.since.us ? STREAM_US : CALM_US))
 		return;
 	k->source[0] = '\0';
+	k->job.starved = ha_time_since(seen->asked, k->streamed) >= STREAM_US;
 	retry_later(&k->jobs, "it gets no log from the primary. Why: its journal");
 }
 

@@ -303,6 +303,29 @@ def postgres_old_data(_):
         return 'rewound; old data waited for a person; the newer ones are kept'
 
 
+def postgres_half_record(_):
+    """The log of the former primary ends in the middle of a record, a segment beyond that of the new one, to which nobody writes."""
+    with Databases() as c:
+        c.set_up()
+        c.create()
+        c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1h";')
+        c.ask('CHECKPOINT')
+        c.wait('all to be replayed', lambda: c.ask('SELECT replay_lsn = pg_current_wal_insert_lsn() FROM pg_stat_replication') == ['t'])
+        c.wait_pair()
+        c.run_in('n1', 'nft', 'add table inet t; add chain inet t o { type filter hook output priority 0; }; add rule inet t o ip daddr 10.90.0.2 tcp sport 5432 drop')
+        last = c.ask('SELECT pg_walfile_name(pg_current_wal_insert_lsn())')[0]
+        c.ask("SELECT pg_logical_emit_message(false, 'long', repeat('x', 5000000))")
+        c.power_off('n1')
+        later = sorted(path for path in glob.glob(f'{c.data("n1")}/pg_wal/{last[:8]}????????????????') if os.path.basename(path) > last)
+        for path in later[1:]:  # as if its disk had been full there
+            os.unlink(path)
+        c.ask('INSERT INTO ledger VALUES (1)')
+        c.boot('n1')
+        check(c.wait_pair() == 'n2' and 'a new copy' not in c.log('n1'), 'it follows with the data that it has')
+        c.wait('it to have the row', lambda: c.ask('SELECT n FROM ledger', 'n1') == ['1'])
+        return 'it follows'
+
+
 def postgres_mended(_):
     """What people and disks do to the copies, and what the cluster forgets."""
     with Databases() as c:
@@ -369,7 +392,7 @@ def postgres_mended(_):
         check(refused.returncode and 'will have the data of n2' in refused.stderr, refused.stderr)
         c.holdfast('n1', 'postgres', 'create', '--yes')
         c.settle()
-        # all state directories are lost        # all state directories are lost while both copies are the same
+        # all state directories are lost while both copies are the same
         c.cli('n3', 'group', 'stop', 'db', '--wait')
         with open(f'{c.data("n1")}.holdfast', encoding='ascii') as f:
             same = f.read().startswith('whole')  # else n2 has stopped first
@@ -527,4 +550,4 @@ def postgres_faults(_):
         return f'{len(faults)} faults, {len(c.ledger.acknowledged)} acknowledged rows, none lost' + (figures if count else '')
 
 
-ALL = [postgres_created, postgres_old_data, postgres_mended, postgres_fenced, postgres_faults]
+ALL = [postgres_created, postgres_old_data, postgres_half_record, postgres_mended, postgres_fenced, postgres_faults]

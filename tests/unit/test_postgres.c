@@ -214,6 +214,7 @@ static void test_what_a_standby_needs(void **)
 				 cases[i].verdict);
 	assert_int_equal(data_history_end("1\t0/60\twhy\n\n2\t1/A0\twhy\n", 2), 0x1000000a0);
 	assert_int_equal(data_history_end("1\t0/60\twhy\n", 2), 0);
+	assert_int_equal(data_history_end("1\t0/60\twhy\n4\t0/90\twhy\n", DATA_PARENT), 0x90);
 }
 
 /* ---- rule U20 ---- */
