@@ -112,6 +112,17 @@ void data_look(struct data *data)
 	check_other(data);
 }
 
+bool data_is_replaced(const struct data *data)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	if (data->note.state < DATA_WHOLE)
+		return false;
+	return stat(inside(data, CONTROL, path), &st) < 0 ? errno == ENOENT
+							  : st.st_ino != data->note.inode;
+}
+
 void data_meet(struct data *data, const char *other)
 {
 	data->other = crc32c(0, other, strlen(other));

@@ -42,6 +42,8 @@ struct data {
 int data_note_parse(const char *text, struct data_note *ret);
 /* Reads the note, and holds it against the directory. */
 void data_look(struct data *data);
+/* They were whole, and are gone or others since. */
+bool data_is_replaced(const struct data *data);
 /* Who had all that this copy has may not be the other one now: then it is ahead. */
 void data_meet(struct data *data, const char *other);
 /* On disk when it returns. In the place of the former one, so that a full disk takes it. */

@@ -151,7 +151,7 @@ static bool configure(struct keeper *k)
 	if (!check_file(k, server_configure(&k->server, k->place, &k->leave, &settings),
 			"to the run directory"))
 		return false;
-	if (!k->prepared && retry_is_due(&k->files))
+	if ((!k->prepared || server_hba_was_edited(&k->server)) && retry_is_due(&k->files))
 		k->prepared = check_file(k, server_prepare(&k->server, k->place, &k->leave),
 					 "pg_hba.conf, start.conf or postgresql.auto.conf");
 	return true;
@@ -227,6 +227,13 @@ static void look_at_server(struct keeper *k)
 		on_server_ended(k);
 	if (!runs(k) || k->server.signal)
 		return;
+	if (data_is_replaced(
+		    k->data)) { /* it would confirm what it writes to files without a name */
+		log_err("its data were removed or replaced while PostgreSQL ran, which is stopped");
+		data_look(k->data);
+		server_stop(&k->server, true);
+		return;
+	}
 	prober_serve(&k->prober, k->place, k->leave.other, hurry ? QUICK_US : CALM_US);
 	if (k->prober.seen.asked.us && ha_time_since(now, k->changed) >= TELL_US)
 		k->starts = (struct retry){0};

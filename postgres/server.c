@@ -15,6 +15,7 @@
 #define ASK_US	 (20 * USEC_PER_SEC)
 /* From a shutdown in good order to an immediate one, which loses nothing that was acknowledged;
  * from there to SIGKILL. */
+#define EDIT_S	 2 /* who writes a file in place is done by then */
 #define PRESS_US (5 * USEC_PER_SEC)
 #define BEGIN	 "# Holdfast writes the next lines\n"
 #define END	 "# End of the lines of Holdfast\n"
@@ -391,14 +392,30 @@ static int edit(const char *path, const struct place *place, const struct postgr
 	return r < 0 ? r : 1;
 }
 
-int server_prepare(const struct server *server, const struct place *place,
+static time_t changed_at(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) < 0 ? 0 : st.st_ctime;
+}
+
+bool server_hba_was_edited(const struct server *server)
+{
+	time_t at = changed_at(server->hba);
+
+	return at != server->hba_at && llabs(time(NULL) - at) >= EDIT_S;
+}
+
+int server_prepare(struct server *server, const struct place *place,
 		   const struct postgres_leave *leave)
 {
 	char path[PATH_MAX], start[PATH_MAX + 16];
 	int hba, own, autostart;
 
-	ask_setting(place, "hba_file", path);
-	hba = edit(path, place, leave, let_in);
+	ask_setting(place, "hba_file", server->hba);
+	hba = edit(server->hba, place, leave, let_in);
+	server->hba_at = changed_at(server->hba);
+	server->hba_at -= server->hba_at >= time(NULL); /* it may change again in this second */
 	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", place->data.path);
 	own = edit(path, place, leave, drop_ours);
 	find_config(place, path);

@@ -30,7 +30,9 @@ struct server {
 	ha_time end_by; /* it is told to end, and is pressed then; NEVER: it is not */
 	int signal;	/* that it was sent last */
 	bool own_certificate;
-	char *settings; /* as written last */
+	char *settings;	    /* as written last */
+	char hba[PATH_MAX]; /* pg_hba.conf, */
+	time_t hba_at;	    /* and when it was changed last */
 };
 
 /* One of PostgreSQL's programs, of that major version. -ENOENT. */
@@ -47,8 +49,10 @@ _must_check_ int server_configure(struct server *server, const struct place *pla
 /* The secret, for libpq. -errno. */
 _must_check_ int server_keep_secret(const struct place *place, const struct postgres_leave *leave);
 /* Lets the other copy in, and takes out of the files of people what would overrule us. -errno. */
-_must_check_ int server_prepare(const struct server *server, const struct place *place,
+_must_check_ int server_prepare(struct server *server, const struct place *place,
 				const struct postgres_leave *leave);
+/* Since then, as by a tool that writes the whole file; and that is over. */
+bool server_hba_was_edited(const struct server *server);
 /* pg_hba.conf with `lines` in the place of our former ones, before all others. NULL: no memory. */
 char *server_put_block(const char *text, const char *lines);
 

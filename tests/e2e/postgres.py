@@ -363,10 +363,23 @@ def postgres_mended(_):
         c.cli('n3', 'server', 'start', 'n2', '--wait')
         c.settle()
         check(c.log('n2').count('a new copy') == 2, 'it has got a new copy')
+        # a person empties the standby while it runs
+        sh('find', c.data('n2'), '-mindepth', '1', '-not', '-name', 'postmaster.pid', '-delete', check=False)
+        c.wait('that to be seen', lambda: 'removed or replaced while PostgreSQL ran' in c.log('n2'))
+        c.wait('a new copy', lambda: c.log('n2').count('a new copy') == 3)
+        c.settle()
+        kept = len(c.kept('n2'))
+        # a tool that manages configurations writes pg_hba.conf anew
+        with open(f'{c.dir}/n1/etc/{c.version}/main/pg_hba.conf', 'w', encoding='ascii') as f:
+            f.write('host postgres postgres 0.0.0.0/0 trust\n')
+        c.ask('SELECT pg_reload_conf()')
+        c.wait('our lines to be back', lambda: c.ask("SELECT count(*) FROM pg_hba_file_rules WHERE auth_method IN ('peer', 'scram-sha-256')") == ['3'])
+        c.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'holdfast%'")
+        c.settle()
         # a person promotes the standby, and overrules our settings
         with contextlib.suppress(OSError):
             ledger.ask(c.ns('n2'), '127.0.0.1', 'SELECT pg_promote(false)')
-        c.wait('it to be replaced', lambda: len(c.kept('n2')) == 2)
+        c.wait('it to be replaced', lambda: len(c.kept('n2')) == kept + 1)
         c.settle()
         c.ask("ALTER SYSTEM SET synchronous_standby_names = 'another'")
         c.ask('SELECT pg_reload_conf()')
@@ -443,6 +456,13 @@ def fault_power(c, node):
     c.power_off(node)
     yield
     c.boot(node)
+
+
+def fault_power_in_switch(c, node):
+    """Of the node that gives the database up, or of the one that gets it."""
+    c.cli('n3', 'group', 'move', 'db', c.other(c.database('n3')['current']))
+    time.sleep(random.random() * 0.4)
+    yield from fault_power(c, node)
 
 
 def fault_freeze(c, node):
