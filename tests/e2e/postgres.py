@@ -531,11 +531,11 @@ def fault_keeper_killed(c, node):
     yield
 
 
-FAULTS = [f for name, f in globals().items() if name.startswith('fault_')]
+FAULTS = [f for name, f in globals().items() if name.startswith('fault_' + os.environ.get('ONLY', ''))]
 
 
 def postgres_faults(_):
-    """Each kind of fault, of the primary or the standby: rows are written again while it lasts, and none is lost. FAULTS=200 for more."""
+    """Each kind of fault, of the primary or the standby: rows are written again while it lasts, and none is lost. FAULTS=200 for more, ONLY=cut for one kind."""
     seed = int(os.environ.get('SEED') or random.randrange(1 << 30))
     chance, count = random.Random(seed), int(os.environ.get('FAULTS') or 0)
     faults = [chance.choice(FAULTS) for _ in range(count)] or FAULTS
