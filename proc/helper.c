@@ -453,6 +453,19 @@ static void end_operations(const struct helper *h)
 			(void)program_signal(p->pid, SIGKILL);
 }
 
+/* How long poll may wait. */
+static int limit_words(const struct helper *h, bool last)
+{
+	int wait_ms = -1;
+
+	for (const struct process *p = h->processes; p; p = p->next)
+		if (p->words >= 0 && p->pid > 0) {
+			words_limit(p->words, last);
+			wait_ms = WORDS_LOOK_MS;
+		}
+	return wait_ms;
+}
+
 static _Noreturn void run(struct helper *h)
 {
 	struct pollfd fds[] = {{.fd = h->socket, .events = POLLIN},
@@ -460,12 +473,13 @@ static _Noreturn void run(struct helper *h)
 			       {.fd = h->emptied, .events = POLLIN}};
 
 	for (;;) {
-		if (poll(fds, 3, -1) < 0 && errno != EINTR)
+		if (poll(fds, 3, limit_words(h, false)) < 0 && errno != EINTR)
 			_exit(1);
 		if (fds[1].revents || fds[2].revents)
 			reap(h);
 		if (fds[0].revents && !take_order(h)) {
 			end_operations(h);
+			(void)limit_words(h, true);
 			_exit(0); /* all else goes on, and ends by itself */
 		}
 	}

@@ -6,22 +6,33 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
+#include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <syslog.h>
 #include <systemd/sd-journal.h>
 
-#define WORDS_MAX (256 * 1024) /* more is lost; what is not written takes no memory */
+#define WORDS_MAX (256 * 1024) /* more is lost */
 
 int words_open(void)
 {
 	_cleanup_close_ int fd = memfd_create("standard-error", MFD_CLOEXEC | MFD_ALLOW_SEALING);
 
-	if (fd < 0 || ftruncate(fd, WORDS_MAX) < 0 ||
-	    fcntl(fd, F_ADD_SEALS, F_SEAL_GROW | F_SEAL_SHRINK) < 0)
+	if (fd < 0 || fcntl(fd, F_SETFL, O_APPEND) < 0)
 		return -errno;
 	return TAKE_FD(fd);
+}
+
+void words_limit(int fd, bool last)
+{
+	struct stat st;
+	bool full = fstat(fd, &st) < 0 || st.st_size > WORDS_MAX;
+
+	if (full || last)
+		(void)fcntl(fd, F_ADD_SEALS, F_SEAL_GROW);
+	if (full && ftruncate(fd, WORDS_MAX) < 0)
+		return; /* it is freed with its last writer */
 }
 
 /* The journal may be slow. Its parent ends at once, so nobody has to wait for it. */
@@ -46,15 +57,14 @@ static void hand_on(const char *name, const char *text, size_t n)
 
 void words_take(int fd, const char *mark, const char *name, char ret[static PROC_TEXT_SIZE])
 {
-	const char *text = mmap(NULL, WORDS_MAX, PROT_READ, MAP_SHARED, fd, 0);
-	size_t n;
+	_cleanup_free_ char *text = malloc(WORDS_MAX);
+	ssize_t n;
 
+	words_limit(fd, true);
+	n = text ? pread(fd, text, WORDS_MAX, 0) : 0;
 	ret[0] = '\0';
-	if (text == MAP_FAILED)
+	if (n <= 0)
 		return;
-	n = strnlen(text, WORDS_MAX);
-	proc_find_reason(text, n, mark, ret);
-	if (n > 0)
-		hand_on(name, text, n);
-	(void)munmap((void *)(uintptr_t)text, WORDS_MAX);
+	proc_find_reason(text, (size_t)n, mark, ret);
+	hand_on(name, text, (size_t)n);
 }
