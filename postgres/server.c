@@ -99,10 +99,10 @@ static char *make_settings(const struct server *server, const struct place *plac
 
 	find_config(place, theirs);
 	if (server->own_certificate)
-		(void)snprintf(
-			ssl, sizeof ssl,
-			"ssl = on\nssl_cert_file = '%s/server.crt'\nssl_key_file = '%s/server.key'\n",
-			place->folder, place->folder);
+		(void)snprintf(ssl, sizeof ssl,
+			       "ssl = on\nssl_cert_file = '%s/server.crt'\n"
+			       "ssl_key_file = '%s/server.key'\n",
+			       place->folder, place->folder);
 	if (settings->waits)
 		server_standby_names(leave->other, names);
 	if (settings->source)
