@@ -4,8 +4,8 @@
 
 /*
  * What a program says on standard error, where the reason of a failure is looked for. It is a file
- * in memory: whoever writes there never waits for a reader, nor gets a signal when there is none any
- * more, as a daemon that the program leaves would by a pipe. It cannot have its size from the
+ * in memory: whoever writes there never waits for a reader, nor gets a signal when there is none
+ * any more, as a daemon that the program leaves would by a pipe. It cannot have its size from the
  * start: gawk makes all who share it append.
  */
 

@@ -192,7 +192,7 @@ static void test_reason(void **state)
 	wait_answers(f, 2);
 	assert_true(proc_is_good(&f->end) && !f->end.told);
 	assert_string_equal(f->end.text, "");
-	/* who appends, as all do after gawk, is heard, too; who never ends is stopped from writing */
+	/* who appends, as all do after gawk, is heard; who never ends is stopped from writing */
 	assert_true(run_with(f,
 			     "echo reason:appended >>/dev/stderr; "
 			     "while printf '%9999s\\n' . >&2; do :; done; exit 1",
