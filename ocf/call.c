@@ -12,7 +12,7 @@ static const struct option of_attribute[] = {
 	{"query", 0, NULL, 'G'}, {"get-value", 0, NULL, 'G'}, {"delete", 0, NULL, 'D'},
 	{"delete-attr", 0, NULL, 'D'}, {"lifetime", 1, NULL, 'l'}, {"type", 1, NULL, 't'},
 	{"set-name", 1, NULL, 's'}, {"default", 1, NULL, 'd'}, {"quiet", 0, NULL, 'q'},
-	{"promotion", 0, NULL, 'p'}, {"verbose", 0, NULL, 'V'}, {NULL, 0, NULL, 0}};
+	{"promotion", 2, NULL, 'p'}, {"verbose", 0, NULL, 'V'}, {NULL, 0, NULL, 0}};
 static const struct option of_updater[] = {
 	{"name", 1, NULL, 'n'}, {"node", 1, NULL, 'N'}, {"update", 1, NULL, 'v'},
 	{"update-both", 1, NULL, 'v'}, {"query", 0, NULL, 'Q'}, {"delete", 0, NULL, 'D'},
@@ -51,6 +51,8 @@ static bool take(struct reading *r, int option)
 		r->place = optarg;
 	if (option == 'd')
 		r->call.fallback = optarg;
+	if (option == 'p')
+		r->call.resource = optarg;
 	r->call.quiet |= option == 'q' || option == 'Q';
 	r->call.all |= option == 'A';
 	r->score |= option == 'p';
@@ -88,15 +90,18 @@ static bool is_name(const char *name)
 int call_parse(enum call_tool tool, int argc, char **argv, struct call *ret)
 {
 	bool updater = tool == CALL_UPDATER;
-	const char *letters = updater ? "+n:N:v:U:B:QDAd:s:pl:q" : "+n:N:U:v:GDl:t:s:d:qQpV";
+	const char *letters = updater ? "+n:N:v:U:B:QDAd:s:pl:q" : "+n:N:U:v:GDl:t:s:d:qQp::V";
 	struct reading r = {.score = tool == CALL_MASTER};
 	int option;
 
 	optind = opterr = 0;
 	while ((option = getopt_long(argc, argv, letters, updater ? of_updater : of_attribute,
-				     NULL)) > 0)
+				     NULL)) > 0) {
+		if (option == 'p' && !updater && !optarg && optind < argc && *argv[optind] != '-')
+			optarg = argv[optind++]; /* as GLib reads an optional argument */
 		if (!take(&r, updater ? as_of_attribute(option) : option))
 			return -EINVAL;
+	}
 	if (optind < argc || !find_place(&r, tool) ||
 	    (r.call.name ? !is_name(r.call.name) : !r.score) ||
 	    (r.call.node && *r.call.node && !is_name(r.call.node)))

@@ -13,8 +13,9 @@ enum call_verb { CALL_QUERY, CALL_SET, CALL_DELETE };
 struct call {
 	enum call_verb verb;
 	enum lifetime lifetime;
-	const char *node; /* NULL: this one; "": the cluster */
-	const char *name; /* NULL: the score */
+	const char *node;     /* NULL: this one; "": the cluster */
+	const char *name;     /* NULL: the score */
+	const char *resource; /* whose score; NULL: its own */
 	const char *value, *fallback;
 	bool quiet;
 	bool all; /* nodes */

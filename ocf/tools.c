@@ -93,7 +93,8 @@ static int attribute(struct ocf *o, const struct use *use, enum call_tool tool)
 	bool found = false;
 	size_t i;
 
-	if (call_parse(tool, use->argc, use->argv, &call) < 0)
+	if (call_parse(tool, use->argc, use->argv, &call) < 0 ||
+	    (call.resource && strcmp(call.resource, o->resource) != 0))
 		return unsupported(use);
 	(void)snprintf(score, sizeof score, SCORE_PREFIX "%s", o->resource);
 	name = (struct value_name){call.lifetime, find_node(o, call.node),

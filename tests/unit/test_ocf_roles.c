@@ -176,6 +176,7 @@ static void test_calls(void **)
 	assert_call(CALL_ATTRIBUTE, "-N a -n s -G -q", "? f a s -");
 	assert_call(CALL_ATTRIBUTE, "-p -v -INFINITY", "= r - - -INFINITY");
 	assert_call(CALL_ATTRIBUTE, "--type crm_config --name i -s set -v a -q", "= f  i a");
+	assert_call(CALL_ATTRIBUTE, "-p db -v 100 -N a", "= r a - 100"); /* agents of Debian 13 */
 	assert_call(CALL_MASTER, "-N a -l reboot -D", "x r a - -");
 	assert_call(CALL_UPDATER, "-p -n g -U 0-1-2", "= r - g 0-1-2");
 	assert_call(CALL_UPDATER, "-p -N b -n g -Q", "? r b g -");
