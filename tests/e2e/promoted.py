@@ -13,6 +13,7 @@ from lib import BIN, VIP, Cluster, needs, sh
 from power import Powered
 from scenarios import check
 
+AGENTS_RUN = '/run/resource-agents'  # made at boot, which a container has not had
 PATIENCE = 120  # these agents sleep, and ask several times before they give a score
 
 
@@ -50,7 +51,8 @@ class Servers:
 
     def own_mounts(self, node):
         return (f'mount --bind {self.home(node)} {self.here}; mount --bind {self.dir}/hosts /etc/hosts; '
-                f'mount --bind {self.dir}/nsswitch /etc/nsswitch.conf; mount -t tmpfs tmpfs /dev/shm;')
+                f'mount --bind {self.dir}/nsswitch /etc/nsswitch.conf; mount -t tmpfs tmpfs /dev/shm; '
+                f'mkdir -p {self.dir}/{node}/agents {AGENTS_RUN}; mount --bind {self.dir}/{node}/agents {AGENTS_RUN};')
 
     def until(self, what, condition):
         """Most looks start a client, so they are not repeated at once: other scenarios need the processors."""
