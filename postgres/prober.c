@@ -5,13 +5,19 @@
 
 #include <string.h>
 
+/* It has asked for the rest of a record, and got none: newer servers wait for that, "streaming". */
+#define IN_VAIN \
+	"(receive_start_lsn > pg_last_wal_replay_lsn() AND flushed_lsn <= receive_start_lsn)"
+
 /* The end of the replay is asked for before its position, which is final then. */
 static const char question[] =
 	"SELECT EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup' "
-	"AND wait_event = 'RecoveryRetrieveRetryInterval'), r, "
+	"AND wait_event = 'RecoveryRetrieveRetryInterval') "
+	"OR EXISTS (SELECT FROM pg_stat_wal_receiver WHERE " IN_VAIN "), r, "
 	"CASE WHEN r THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - '0/0', "
 	"CASE WHEN r THEN (SELECT greatest(latest_end_lsn, flushed_lsn) FROM pg_stat_wal_receiver "
-	"WHERE status = 'streaming') ELSE (SELECT max(flush_lsn) FROM pg_stat_replication "
+	"WHERE status = 'streaming' AND NOT " IN_VAIN ") "
+	"ELSE (SELECT max(flush_lsn) FROM pg_stat_replication "
 	"WHERE usename = '" SERVER_ROLE "' AND application_name = 'holdfast-' || $1 "
 	"AND state = 'streaming') END - '0/0', "
 	"current_setting('synchronous_standby_names') = $2, "
