@@ -29,7 +29,7 @@ def quoted(**values):
 class Servers:
     """For a cluster: each node has its own folder at the same path, `here`, and knows the others by name."""
 
-    def serve(self, hosts, agent, **parameters):
+    def serve(self, hosts, agent, secrets=None, **parameters):
         self.hosts = hosts
         os.chmod(self.dir, 0o711)
         os.mkdir(self.here)
@@ -39,7 +39,7 @@ class Servers:
             os.makedirs(self.home(n))
         self.groups = '( ' + group('app', [
             f'{{ type = "ocf"; name = "db"; agent = "heartbeat:{agent}"; everywhere = true; monitor_interval = "2s"; '
-            f'parameters = {quoted(**parameters)}; }}',
+            f'parameters = {quoted(**parameters)}; secrets = {quoted(**secrets or {})}; }}',
             f'{{ type = "fip"; name = "ip"; address = "{VIP}/24"; depends = "db"; }}'], nodes=hosts) + ' )'
 
     @property
@@ -277,8 +277,12 @@ class Mariadb(Servers, Cluster):
     def prepare(self, hosts):
         needs('databases')
         self.serve(hosts, 'mariadb', binary=shutil.which('mariadbd'), client_binary='mariadb', config=f'{self.here}/my.cnf', datadir=f'{self.here}/data',
-                   user='nobody', group='root', log=f'{self.here}/log', pid=f'{self.here}/pid', socket=f'{self.here}/sock', node_list=' '.join(hosts))
-        write(f'{self.dir}/init.sql', "set sql_log_bin = 0;\ncreate user if not exists root@'%';\ngrant all on *.* to root@'%';\n")
+                   user='nobody', group='root', log=f'{self.here}/log', pid=f'{self.here}/pid', socket=f'{self.here}/sock', node_list=' '.join(hosts),
+                   replication_user='copy', secrets={'replication_passwd': f'{self.dir}/password'})
+        write(f'{self.dir}/password', 'test')  # without one MariaDB 11 does not trust the other's certificate
+        os.chmod(f'{self.dir}/password', 0o600)
+        write(f'{self.dir}/init.sql', "set sql_log_bin = 0;\ncreate user if not exists root@'%';\ngrant all on *.* to root@'%';\n" +
+              ''.join(f"grant all on *.* to copy@'{host}' identified by 'test';\n" for host in ('%', 'localhost')))
         for n in hosts:
             shutil.chown(self.home(n), 'nobody')
             write(f'{self.home(n)}/my.cnf', f'[mysqld]\nserver_id = {self.number(n)}\nlog_basename = db\nlog_bin\nskip_name_resolve\ninit_file = {self.dir}/init.sql\n'
@@ -296,7 +300,7 @@ class Mariadb(Servers, Cluster):
     def sql(self, node, statement):
         """`node` None: as a client, at the floating IP. None: there is no answer."""
         where = ['-S', f'{self.home(node)}/sock'] if node else ['-h', VIP]
-        r = self.run_in('c', 'timeout', '15', 'mariadb', '--no-defaults', '-sN', '-u', 'root', *where, '-e', statement, check=False)
+        r = self.run_in('c', 'timeout', '15', 'mariadb', '--no-defaults', '--skip-ssl', '-sN', '-u', 'root', *where, '-e', statement, check=False)
         return None if r.returncode else r.stdout.split()
 
     def put(self, word, *copies):
