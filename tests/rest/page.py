@@ -210,6 +210,22 @@ def reader(r, b):
     expect(r.main['server2'].ask('POST', 'groups/failover2/stop', user='reader'), 403)
 
 
+def database(r, b):
+    """The card of a pair, as an agent of `tests/e2e/run postgres-faults` has told it."""
+    with r.main['server2'].client(look=False) as c:
+        status = c.get('status').data['status']
+    copies = [{'server': 'server1', 'state': 'old', 'percent': None, 'left_us': None}, {'server': 'server2', 'state': 'complete', 'percent': None, 'left_us': None}]
+    status['databases'] = [{'name': 'db', 'status': 'Caution', 'current': 'server2', 'group': 'db', 'copies': copies, 'behind_bytes': 4096, 'created': True,
+                            'message': 'database db has only one complete copy: the copy on server1 cannot be used (old)'}]
+    body = f'data: {json.dumps({"status": status, "sites": [], "node": "server2"})}\n\n'
+    b.do(f'await page.route("**/api/v1/status", route => route.fulfill({{contentType: "text/event-stream", body: {json.dumps(body)}}}))')
+    b.do('await page.reload()')
+    for text in ('Caution, primary on server2, lag 4096 bytes', 'only one complete copy', 'complete'):
+        b.see('[aria-label=Databases]', text)
+    b.picture('page-database')
+    b.do('await page.unroute("**/api/v1/status")')
+
+
 def strangers(r, b):
     """Names and texts of strangers are text; no script but our own runs; no other page can ask, or show this one in itself."""
     g = r.main['server2']
@@ -276,7 +292,7 @@ def page(r):
         look_and_move(r, b)
         view = first_view(r, b)
         pause_monitor(b)
-        for part in (refuse, lose, reader, strangers):
+        for part in (refuse, lose, reader, database, strangers):
             part(r, b)
         check(not b.do('return complaints'), f'{b.do("return complaints")}')
         took = b.do('return Math.round(performance.now())')
