@@ -140,7 +140,7 @@ lab: $(PROGRAMS) $(LAB_TESTS) ## BPF programs, watchdogs and what we need of DRB
 	$(Q)BUILD=$(B) tests/lab/kernel-load
 	$(Q)BUILD=$(B) tests/lab/watchdog
 	$(Q)tests/lab/check-drbd
-check-vm: deb rpm ## the packages under systemd; virtual machines, which fail in turn: services on shared disks and a replicated volume; a cluster from the first command on; two sites (root, 30 min)
+check-vm: deb rpm ## the packages under systemd; virtual machines, which fail in turn: services on shared disks and a replicated volume; a cluster from the first command on; two sites (root, 35 min)
 	$(Q)BUILD=$(B) tests/lab/package || [ $$? = 77 ]
 	$(Q)packaging/make-packages $(B)/packages others || [ $$? = 77 ] # a machine of each release: the archive may not have one
 	$(Q)BUILD=$(B) tests/lab/check-vm
@@ -170,7 +170,7 @@ coverage: ## line coverage of unit tests and a short simulation, by folder
 	$(Q)build/flavour-cov/bin/holdfast-sim --runs 100
 	$(Q)tests/lint/coverage build/flavour-cov
 
-check: ##! every test, in about 25 minutes; one part: make check-unit, ...
+check: ##! every test, in about 30 minutes; one part: make check-unit, ...
 	$(needs) || [ $$? = 75 ] # what is optional is named at the end
 	+$(Q)tests/build build-tests
 	$(Q)BUILD=$(B) tests/check
