@@ -60,8 +60,7 @@ int agent_prepare(struct ocf *o)
 	return 0;
 }
 
-/* Through a pipe, as under Pacemaker: gawk would make our standard error a file to append to, which
- * has no room at its end (proc/words.h). */
+/* Through a pipe, as under Pacemaker. */
 static void hand_on(const char *data, size_t n, void *)
 {
 	(void)fwrite(data, 1, n, stderr);

@@ -227,8 +227,8 @@ static void look_at_server(struct keeper *k)
 		on_server_ended(k);
 	if (!runs(k) || k->server.signal)
 		return;
-	if (data_is_replaced(
-		    k->data)) { /* it would confirm what it writes to files without a name */
+	/* it would confirm what it writes to files without a name */
+	if (data_is_replaced(k->data)) {
 		log_err("its data were removed or replaced while PostgreSQL ran, which is stopped");
 		data_look(k->data);
 		server_stop(&k->server, true);
