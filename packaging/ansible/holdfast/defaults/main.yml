@@ -10,6 +10,7 @@ holdfast_config: "{{ lookup('ansible.builtin.template', 'holdfast.conf.j2') }}"
 holdfast_cluster: holdfast      # name of the cluster
 holdfast_ip: ''                 # floating IP, such as 10.0.0.100/24; makes a group that has it
 holdfast_arbiter: ''            # for two nodes: an address outside both that always answers ping, mostly the gateway
+holdfast_detection_time: ''     # how fast a failure is detected, such as 250ms; '': as Holdfast chooses
 holdfast_more: ''               # more sections of the configuration, such as monitors
 
 # Of each node. Its name has to be its host name.
