@@ -14,8 +14,9 @@
 #include <poll.h>
 #include <string.h>
 
-#define PROOF_US (30 * USEC_PER_SEC)
-#define LOOK_MS	 100
+#define PROOF_US  (30 * USEC_PER_SEC)
+#define FORGET_US (120 * USEC_PER_SEC) /* every node checks the configuration */
+#define LOOK_MS	  100
 
 /* ---- commands of this program ---- */
 
@@ -127,16 +128,30 @@ static enum cli_exit wait_until_out(struct cli *cli, const char *name)
 		name);
 }
 
-static enum cli_exit new_text(struct cli *cli, const char *name, int *ret_fd)
+static enum cli_exit new_text(struct cli *cli, const json_t *answer, int *ret_fd)
 {
-	_cleanup_json_ json_t *answer = NULL;
-	enum cli_exit code = config_ask_changed(cli, "remove", "node", name, &answer);
-
-	if (code != CLI_OK)
-		return code;
 	*ret_fd = file_in_memory("without", field_string(answer, "text"),
 				 strlen(field_string(answer, "text")));
 	return *ret_fd < 0 ? cli_fail(cli, CLI_FAILED, "Error", "%s", strerror(-*ret_fd)) : CLI_OK;
+}
+
+/* What is left of purged volumes waits for that node, and names it. By number: names are reused. */
+static enum cli_exit forget_purged(struct cli *cli, const json_t *answer)
+{
+	enum cli_exit code = CLI_OK;
+	const json_t *id;
+
+	field_each (id, answer, "purged") {
+		_cleanup_json_ json_t *reply = NULL;
+		json_t *volume = json_sprintf("%" JSON_INTEGER_FORMAT, json_integer_value(id));
+
+		code = call_agent(cli, "VolumeDelete",
+				  json_pack("{s:o, s:b}", "volume", volume, "forget", true),
+				  FORGET_US, &reply);
+		if (code != CLI_OK)
+			break;
+	}
+	return code;
 }
 
 static enum cli_exit apply(struct cli *cli, const char *name, int fd)
@@ -157,7 +172,7 @@ static enum cli_exit apply(struct cli *cli, const char *name, int fd)
 
 enum cli_exit cli_node_remove(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *status = NULL;
+	_cleanup_json_ json_t *status = NULL, *answer = NULL;
 	_cleanup_close_ int fd = -1;
 	const char *name = args->arg[0];
 	enum cli_exit code = call_status(cli, &status);
@@ -167,7 +182,9 @@ enum cli_exit cli_node_remove(struct cli *cli, const struct cli_args *args)
 	if (code == CLI_OK)
 		code = check(cli, status, name);
 	if (code == CLI_OK)
-		code = new_text(cli, name, &fd);
+		code = config_ask_changed(cli, "remove", "node", name, &answer);
+	if (code == CLI_OK)
+		code = new_text(cli, answer, &fd);
 	if (code != CLI_OK)
 		return code;
 	there = is_there(field_find(status, "servers", name));
@@ -177,6 +194,8 @@ enum cli_exit cli_node_remove(struct cli *cli, const struct cli_args *args)
 		(void)snprintf(question, sizeof question, "Remove node %s", name);
 		code = confirm_ask(cli, "--yes", question);
 	}
+	if (code == CLI_OK)
+		code = forget_purged(cli, answer);
 	if (code == CLI_OK && there)
 		code = run(cli, (char *)"server", (char *)"stop", (char *)name, (char *)"--wait");
 	if (code == CLI_OK)

@@ -33,13 +33,18 @@ static int load(const char *text, struct config **ret, char why[WHY_SIZE])
 	return r;
 }
 
-/* The first volume that it has a copy of; NULL: none. */
+static bool has_copy(const struct volume_config *volume, int node)
+{
+	return node >= 0 && memchr(volume->nodes, node, volume->n_nodes);
+}
+
+/* The first volume that it has a copy of, and whose data are still wanted; NULL: none. */
 static const struct volume_config *find_copy(const struct config *config, const char *name)
 {
 	int n = config_find_node(config, name);
 
-	for (uint8_t i = 0; n >= 0 && i < config->n_volumes; i++)
-		if (memchr(config->volumes[i].nodes, n, config->volumes[i].n_nodes))
+	for (uint8_t i = 0; i < config->n_volumes; i++)
+		if (has_copy(&config->volumes[i], n) && !config->volumes[i].purged_s)
 			return &config->volumes[i];
 	return NULL;
 }
@@ -69,17 +74,44 @@ static void explain_copy(const struct config *config, const struct volume_config
 			name, volume->name, name, name, name, volume->name);
 }
 
-/* The new text, or NULL and why not. */
-static char *remove_node(const char *text, const char *name, char why[WHY_SIZE])
+/* The text as it is once the agents have forgotten the purged volumes of that node. Their numbers
+ * are added to `ids`. */
+static char *forget_purged(const char *text, const struct config *config, const char *name,
+			   json_t *ids)
 {
-	_cleanup_free_ char *next = config_remove_node(text, name);
+	_cleanup_free_ struct config *copy = need(malloc(sizeof *copy));
+	_cleanup_free_ char *managed = NULL;
+	int n = config_find_node(config, name);
+
+	memcpy(copy, config, sizeof *copy); /* only its own part is freed */
+	copy->n_volumes = 0;
+	for (uint8_t i = 0; i < config->n_volumes; i++)
+		if (has_copy(&config->volumes[i], n) && config->volumes[i].purged_s)
+			(void)json_array_append_new(ids, json_integer(config->volumes[i].id));
+		else
+			copy->volumes[copy->n_volumes++] = config->volumes[i];
+	if (copy->n_volumes == config->n_volumes)
+		return need(strdup(text));
+	managed = need(config_print_managed(copy));
+	return need(config_join(text, managed));
+}
+
+/* The new text, or NULL and why not. */
+static char *remove_node(const char *text, const char *name, json_t *answer, char why[WHY_SIZE])
+{
+	_cleanup_free_ char *rest = NULL, *next = NULL;
+	json_t *purged = need(json_array());
 	struct config *from = NULL, *to = NULL;
 	const struct volume_config *volume = NULL;
 	char problem[WHY_SIZE] = "";
 	bool ok = false;
 
-	if (load(text, &from, problem) >= 0)
+	if (load(text, &from, problem) >= 0) {
 		volume = find_copy(from, name);
+		rest = forget_purged(text, from, name, purged);
+		next = config_remove_node(rest, name);
+	}
+	(void)json_object_set_new(answer, "purged", purged);
 	if (volume)
 		explain_copy(from, volume, name, why);
 	else if (!from || (next && load(next, &to, problem) < 0))
@@ -103,7 +135,7 @@ static char *remove_node(const char *text, const char *name, char why[WHY_SIZE])
 
 /* "vg0" or "vg0/pool", before what agents write. "": nothing is to be changed, or volumes cannot be
  * had, which the agent tells. */
-static char *set_storage(const char *text, const char *place, char why[WHY_SIZE])
+static char *set_storage(const char *text, const char *place, json_t *, char why[WHY_SIZE])
 {
 	_cleanup_free_ char *managed = config_join("", text), *next = NULL;
 	int n = managed ? (int)(strlen(text) - strlen(managed)) : 0;
@@ -140,7 +172,7 @@ static char *set_storage(const char *text, const char *place, char why[WHY_SIZE]
 
 /* ---- one more group ---- */
 
-static char *add_group(const char *text, const char *group, char why[WHY_SIZE])
+static char *add_group(const char *text, const char *group, json_t *, char why[WHY_SIZE])
 {
 	_cleanup_free_ char *next = need(config_add_group(text, group));
 	struct config *to = NULL;
@@ -153,8 +185,10 @@ static char *add_group(const char *text, const char *group, char why[WHY_SIZE])
 
 /* ---- the command line ---- */
 
+/* `make` may add to the answer. */
 static int change(int argc, const char *key, const char *error,
-		  char *(*make)(const char *text, const char *value, char why[WHY_SIZE]))
+		  char *(*make)(const char *text, const char *value, json_t *answer,
+				char why[WHY_SIZE]))
 {
 	json_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL, *answer;
 	const char *text = json_string_value(json_object_get(input, "text"));
@@ -164,9 +198,11 @@ static int change(int argc, const char *key, const char *error,
 
 	if (!text || !value)
 		return EX_USAGE;
-	_cleanup_free_ char *next = make(text, value, why);
-	answer = next ? json_pack("{s:s}", "text", next)
-		      : json_pack("{s:{s:s, s:s}}", "error", "name", error, "message", why);
+	answer = need(json_object());
+	_cleanup_free_ char *next = make(text, value, answer, why);
+	(void)json_object_set_new(answer, next ? "text" : "error",
+				  next ? json_string(next)
+				       : json_pack("{s:s, s:s}", "name", error, "message", why));
 	r = json_dumpf(answer, stdout, JSON_ENSURE_ASCII);
 	json_decref(answer);
 	json_decref(input);

@@ -396,21 +396,23 @@ static int forget(struct order *order, struct config *config)
 	struct volume_config *volume = order_volume(order, config);
 	size_t behind;
 
-	if (!volume || !volume->purged_s)
+	if (!volume)
 		return -EINVAL;
+	if (!volume->purged_s)
+		return order_refuse(order, "in-use", "volume %s is not purged", volume->name);
 	behind = (size_t)(&config->volumes[--config->n_volumes] - volume);
 	memmove(volume, volume + 1, behind * sizeof *volume);
 	return 0;
 }
 
-/* All its nodes are here, and none of them has a copy. */
-static bool is_gone(const struct api *api, uint8_t volume)
+/* None of its nodes has a copy, and all of them are here, if that is asked for. */
+static bool is_gone(const struct api *api, uint8_t volume, bool all)
 {
 	const struct verdict_volume *fact = &api->facts->volumes[volume];
 	unsigned int n;
 
 	node_mask_for_each (n, fact->copies)
-		if (!api->facts->nodes[n].member || fact->on[n].copy != COPY_NONE)
+		if (api->facts->nodes[n].member ? fact->on[n].copy != COPY_NONE : all)
 			return false;
 	return true;
 }
@@ -444,7 +446,7 @@ void volumes_keep(struct api *api, ha_time now)
 		bool long_deleted = was_long_deleted(api, i, now);
 		struct order order = {.id = volume->id};
 
-		if (volume->purged_s && !volume->from && is_gone(api, i))
+		if (volume->purged_s && !volume->from && is_gone(api, i, true))
 			order.edit = forget;
 		else if (is_over(volume) && long_deleted)
 			order.edit = purge;
@@ -534,7 +536,7 @@ enum job_state volume_job_look(struct api *api, const struct job *job, uint8_t *
 	if (job->kind == JOB_VOLUME_CREATE)
 		return look_at_new(api, job, (uint8_t)i, ret_percent, why);
 	if (job->kind == JOB_VOLUME_DELETE && job->value)
-		return is_gone(api, (uint8_t)i) ? JOB_SUCCEEDED : JOB_RUNNING;
+		return is_gone(api, (uint8_t)i, true) ? JOB_SUCCEEDED : JOB_RUNNING;
 	if ((job->kind != JOB_VOLUME_MODIFY && job->kind != JOB_VOLUME_RESTORE) || !job->value ||
 	    job->reached || is_to_get_back(&config->volumes[i], job))
 		return JOB_SUCCEEDED;
@@ -551,6 +553,25 @@ enum job_state volume_job_look(struct api *api, const struct job *job, uint8_t *
 }
 
 /* ---- the methods ---- */
+
+/* For a node that is to be removed. Who is here removes its copy first: nobody would, later. */
+static void forget_now(struct api *api, struct ctl_call *call, json_t *parameters, uint8_t i)
+{
+	const struct volume_config *volume = &api->host->config->volumes[i];
+	int from = volume->from ? config_find_node(api->host->config, volume->from) : -1;
+
+	facts_collect(api, clock_boot());
+	if (volume->purged_s &&
+	    (!is_gone(api, i, false) || (from >= 0 && api->facts->nodes[from].member)))
+		ctl_refuse(call, "busy",
+			   "the data of volume %s are still being removed. Repeat this command "
+			   "later. Details: holdfast volume list",
+			   volume->name);
+	else
+		order_enter(api, call, parameters,
+			    &(struct order){
+				    .kind = JOB_VOLUME_DELETE, .id = volume->id, .edit = forget});
+}
 
 void ctl_volume_order(struct ctl_call *call, json_t *parameters, void *userdata)
 {
@@ -577,6 +598,9 @@ void ctl_volume_order(struct ctl_call *call, json_t *parameters, void *userdata)
 		ctl_reply_invalid(call, "volume");
 	else if (i > 0 && volume < 0)
 		ctl_reply_no_such(call, kind_find("volume"), name);
+	else if (orders[i].order.edit ==
+		 delete &&json_is_true(json_object_get(parameters, "forget")))
+		forget_now(api, call, parameters, (uint8_t)volume);
 	else if (i == 0 || pair_fits(api, call, &api->host->config->volumes[volume],
 				     bytes > 0 ? (uint64_t)bytes : 0))
 		order_enter(api, call, parameters, &orders[i].order);

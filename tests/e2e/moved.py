@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A copy of a volume moves to another node while the volume is in use; DRBD and LVM are played by tests/volume/standin.py."""
 from grown import Manager, names
+from lib import Varlink
+from replaced import replace_state
 from scenarios import check
 from volumes import Volumes, ready
 
@@ -107,4 +109,50 @@ def volume_move_no_room(_):
         return refused.stderr.strip()
 
 
-ALL = [volume_moves, volume_move_cut, volume_move_back, volume_move_no_room]
+def lose_copy(c):
+    """A volume on n1 and n2; then n2 is lost for good."""
+    ready(c)
+    c.cli('n4', 'volume', 'create', 'db', '8M')
+    c.wait_copies('n4', 'db', n1='complete', n2='complete')
+    c.power_off('n2')
+    c.wait_members('n4', ['n1', 'n3', 'n4'])
+
+
+def purge(c):
+    c.cli('n4', 'volume', 'delete', 'db', '--purge', '--yes')
+    c.wait('the copy on n1 to be gone', lambda: not c.has_copy('n1'))
+
+
+def purged_node_removed(_):
+    """A lost node can be removed once its volumes are purged, and not while one can be restored."""
+    with Moves() as c:
+        c.env['INVOCATION_ID'] = 'test'  # as systemd has it
+        lose_copy(c)
+        c.cli('n4', 'volume', 'delete', 'db', '--yes')
+        c.cli('n4', 'fence', 'confirm', 'n2', '--i-checked-that-it-is-off')
+        refused = c.cli('n4', 'node', 'remove', 'n2', '--yes', check=False)
+        check(refused.returncode == 1 and 'n2 has a copy of volume db' in refused.stderr, f'{refused}')
+        with Varlink(c.socket('n4')) as agent:
+            refused = agent.call('VolumeDelete', volume='db', purge=True, forget=True)
+        check('error' in refused and c.has_copy('n1'), f'it was forgotten with its data: {refused}')
+        purge(c)
+        with Manager(c):
+            c.cli('n4', 'node', 'remove', 'n2', '--yes')
+            c.wait('all to know that', lambda: all(names(c, n) == ['n1', 'n3', 'n4'] for n in ('n1', 'n3', 'n4')))
+        check(not c.volume('n4', 'db'), 'the volume is still listed')
+        return 'refused while it was only deleted'
+
+
+def purged_node_replaced(_):
+    """What is left of a purged volume is forgotten when a machine with empty disks takes the place of its lost node."""
+    with Moves() as c:
+        lose_copy(c)
+        purge(c)
+        c.drbd.nodes['n2'].volumes.clear()
+        replace_state(c, 'n2')
+        c.boot('n2')
+        c.wait('the volume to be forgotten', lambda: not c.volume('n4', 'db'))
+        return 'forgotten'
+
+
+ALL = [volume_moves, volume_move_cut, volume_move_back, volume_move_no_room, purged_node_removed, purged_node_replaced]

@@ -260,14 +260,57 @@ static int check(const char *file, const char *how)
 }
 
 #define NODE(n) "{ name = \"n" n "\"; links = [ \"10.0.0." n "\" ]; }"
-#define VOLUMES(group)                                                                \
-	"cluster = { name = \"demo\"; };\n"                                           \
-	"nodes = ( " NODE("1") ", " NODE("2") ", " NODE(                              \
-		"3") " );\n"                                                          \
-		     "storage = { volume_group = \"" group "\"; };\n"                 \
-		     "managed = { uuid = \"0f2b7a30-5d1c-4e0f-9a77-2b1c3d4e5f60\";\n" \
-		     " last_id = 7; };\nvolumes = ( { name = \"db\"; id = 7;\n"       \
-		     " size = \"8MiB\"; nodes = [ \"n1\", \"n2\" ]; } );\n"
+#define NODES	"nodes = ( " NODE("1") ", " NODE("2") ", " NODE("3") " );\n"
+#define WITH_VOLUME(group)                                                     \
+	NODES "storage = { volume_group = \"" group "\"; };\n"                 \
+	      "managed = { uuid = \"0f2b7a30-5d1c-4e0f-9a77-2b1c3d4e5f60\";\n" \
+	      " last_id = 7; };\nvolumes = ( { name = \"db\"; id = 7;\n"       \
+	      " size = \"8MiB\"; nodes = [ \"n1\", \"n2\" ]; } );\n"
+#define VOLUMES(group) "cluster = { name = \"demo\"; };\n" WITH_VOLUME(group)
+
+#define DELETED "deleted = \"2026-01-01T00:00:00Z\"; "
+#define PURGED	"purged = \"2026-01-01T00:00:00Z\"; "
+
+/* What `node remove` is told of n2, which has a copy of "db"; `state`: more keys of that. */
+static json_t *remove_n2(const char *state)
+{
+	static const char text[] =
+		"cluster = { name = \"demo\"; arbiter = \"10.0.0.254\"; };\n" WITH_VOLUME("vg0");
+	const char *end = strrchr(text, '}');
+	json_t *json = json_pack("{s:o, s:s}", "text",
+				 json_sprintf("%.*s%s%s", (int)(end - text), text, state, end),
+				 "node", "n2");
+	int out = dup(STDOUT_FILENO), r;
+
+	assert_int_equal(json_dump_file(json, path, 0), 0);
+	json_decref(json);
+	fflush(NULL);
+	assert_non_null(freopen(path, "r", stdin));
+	assert_non_null(freopen(out_path, "w", stdout));
+	r = remove_main(1, NULL);
+	assert_true(dup2(out, STDOUT_FILENO) >= 0);
+	close(out);
+	assert_int_equal(r, EX_OK);
+	return json_load_file(out_path, 0, NULL);
+}
+
+static void test_remove_with_copy(void **)
+{
+	json_t *answer = remove_n2(DELETED);
+	const char *text =
+		json_string_value(json_object_get(json_object_get(answer, "error"), "message"));
+
+	assert_non_null(strstr(text, "n2 has a copy of volume db"));
+	json_decref(answer);
+	answer = remove_n2(DELETED PURGED);
+	text = json_string_value(json_object_get(answer, "text"));
+	if (!text)
+		fail_msg("%s", json_dumps(answer, 0));
+	assert_null(strstr(text, "\"db\""));
+	assert_int_equal(json_integer_value(json_array_get(json_object_get(answer, "purged"), 0)),
+			 7);
+	json_decref(answer);
+}
 
 static void test_check_storage(void **state)
 {
@@ -390,6 +433,7 @@ int main(void)
 		cmocka_unit_test(test_load_too_large),
 		cmocka_unit_test(test_check_text),
 		cmocka_unit_test(test_check_storage),
+		cmocka_unit_test(test_remove_with_copy),
 		cmocka_unit_test(test_check_json),
 	};
 
