@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * The process that asks etcd, with a real one on loopback: it goes on when logins are switched on,
- * when the password changes, and when nobody knows names any more. Root, for its own /etc/hosts
- * and network.
+ * when the password changes, and when nobody knows names any more; it leaves no history behind.
+ * Root, for its own /etc/hosts and network.
  */
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,17 +14,21 @@
 #include "include/etcd.h"
 #include "util/clock.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #define ETCD  "/usr/local/lib/holdfast-test/etcd" /* packaging/install-deps */
@@ -40,7 +44,32 @@ static struct {
 	uint32_t round;
 	struct site_record record;
 	char why[ETCD_TEXT_SIZE];
+	uint64_t *skipped_us; /* shared with the process */
 } t;
+
+static uint64_t read_us(clockid_t id)
+{
+	struct timespec now;
+
+	assert_int_equal(clock_gettime(id, &now), 0);
+	return (uint64_t)now.tv_sec * USEC_PER_SEC + (uint64_t)now.tv_nsec / 1000 + *t.skipped_us;
+}
+
+/* These two stand in for util/clock.c, so that hours can pass. */
+ha_time clock_boot(void)
+{
+	return (ha_time){read_us(CLOCK_BOOTTIME)};
+}
+
+uint64_t clock_wall_us(void)
+{
+	return read_us(CLOCK_REALTIME);
+}
+
+static void skip_s(uint64_t seconds)
+{
+	*t.skipped_us += seconds * USEC_PER_SEC;
+}
 
 static void run(const char *command)
 {
@@ -151,6 +180,9 @@ static void renews(void)
 
 static int setup(void **)
 {
+	t.skipped_us = mmap(NULL, sizeof *t.skipped_us, PROT_READ | PROT_WRITE,
+			    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	assert_true(t.skipped_us != MAP_FAILED);
 	(void)strcpy(t.dir, "/tmp/hf-XXXXXX");
 	assert_non_null(mkdtemp(t.dir));
 	assert_int_equal(chdir(t.dir), 0);
@@ -159,6 +191,10 @@ static int setup(void **)
 	assert_int_equal(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
 	write_file("hosts", "127.0.0.1 etcd.example\n");
 	assert_int_equal(mount("hosts", "/etc/hosts", NULL, MS_BIND, NULL), 0);
+	write_file("resolv", "nameserver 127.0.0.1\noptions timeout:30 attempts:2\n");
+	/* without that file it is the same server */
+	assert_true(mount("resolv", "/etc/resolv.conf", NULL, MS_BIND, NULL) == 0 ||
+		    errno == ENOENT);
 	start_etcd();
 	return 0;
 }
@@ -223,6 +259,84 @@ static void test_names(void **)
 	assert_string_equal(t.why, "no address is known of etcd.example");
 }
 
+/* The name server takes questions and answers none, for a week. */
+static void test_silent_name_server(void **)
+{
+	const struct sockaddr_in address = {AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}, {0}};
+	struct pollfd server = {.events = POLLIN};
+	ha_time begin;
+
+	write_file("hosts", "127.0.0.1 etcd.example\n");
+	start_process("http://etcd.example:23979", "");
+	renews();
+	server.fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	assert_int_equal(bind(server.fd, (const struct sockaddr *)&address, sizeof address), 0);
+	write_file("hosts", "\n");
+	for (int i = 0; poll(&server, 1, 100) == 0; i++) {
+		assert_true(i < 300);
+		skip_s(i % 100 == 2 ? 60 : 0); /* it looks once a minute */
+		renews();
+	}
+	begin = clock_boot();
+	renews();
+	renews();
+	/* each would wait for half of its 20 s */
+	assert_true(ha_time_since(clock_boot(), begin) < 10 * USEC_PER_SEC);
+	skip_s(7 * 24 * 3600);
+	renews(); /* it ends the look-up that hangs */
+	assert_int_equal(close(server.fd), 0);
+}
+
+/* Asked of etcd itself. */
+static bool is_kept(uint64_t revision)
+{
+	char command[256];
+
+	(void)snprintf(command, sizeof command,
+		       "curl -s -m 20 -o range " URL
+		       "/v3/kv/range -d '{\"key\":\"AA==\",\"revision\":%" PRIu64 "}'",
+		       revision);
+	run(command);
+	if (system("grep -q 'has been compacted' range") == 0)
+		return false;
+	run("grep -q header range");
+	return true;
+}
+
+/* What is older than an hour goes, and what is newer stays: others may watch it. */
+static void test_history(void **)
+{
+	uint64_t old, newer;
+
+	start_process(URL, "");
+	renews();
+	old = t.record.revision;
+	renews();
+	for (int hour = 0; hour < 2; hour++) {
+		assert_true(is_kept(old));
+		newer = t.record.revision;
+		skip_s(3600);
+		renews();
+		renews(); /* it compacts after it has answered */
+	}
+	assert_false(is_kept(old));
+	assert_true(is_kept(newer));
+}
+
+/* With the alarm that etcd raises when it has no room. */
+static void test_full(void **)
+{
+	start_process(URL, "");
+	renews();
+	run(CALL
+	    "maintenance/alarm -d '{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
+	assert_true(renew() < 0);
+	run(CALL
+	    "maintenance/alarm -d '{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
+	assert_string_equal(t.why, "it is full. Run there: etcdctl defrag; etcdctl alarm disarm");
+	renews();
+}
+
 /* What a new configuration names is asked before it is put in force (rule C8 of operations.md). */
 static void test_tried(void **)
 {
@@ -248,9 +362,9 @@ static void test_tried(void **)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_tried),
-		cmocka_unit_test(test_logins),
-		cmocka_unit_test(test_names),
+		cmocka_unit_test(test_tried), cmocka_unit_test(test_history),
+		cmocka_unit_test(test_full),  cmocka_unit_test(test_logins),
+		cmocka_unit_test(test_names), cmocka_unit_test(test_silent_name_server),
 	};
 
 	if (access(ETCD, X_OK) < 0 && system("command -v etcd >/dev/null") != 0)
