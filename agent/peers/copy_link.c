@@ -81,7 +81,7 @@ bool copy_link_choose(struct copy_link *l, const struct copy_link_facts *f, ha_t
 			l->link = l->wished;
 		if (first && f->heard)
 			l->link = best_of(l, f, f->heard);
-	} else {
+	} else if (!f->late) {
 		l->link = choose(l, f, now);
 	}
 	l->chosen = true;

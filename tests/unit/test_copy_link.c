@@ -196,13 +196,28 @@ static void test_order(void **)
 	assert_memory_equal(links, ((uint8_t[]){0, 1, 2}), 3);
 }
 
+/* The agent of the other node has ended or hangs, and DRBD goes on: were the connection given up,
+ * writes would wait for that agent. Found by make soak-volume. */
+static void test_agent_away(void **)
+{
+	struct pair p = make();
+	struct side *left = &p.side[0];
+
+	run(&p, 60);
+	left->facts.late = true;
+	left->facts.heard = 1;
+	assert_false(copy_link_choose(&left->link, &left->facts, p.now));
+	left->facts.late = false; /* it was the link after all */
+	assert_true(copy_link_choose(&left->link, &left->facts, p.now));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_failure),	     cmocka_unit_test(test_meeting),
 		cmocka_unit_test(test_asked_for),    cmocka_unit_test(test_blocked),
 		cmocka_unit_test(test_disagreement), cmocka_unit_test(test_alone),
-		cmocka_unit_test(test_order),
+		cmocka_unit_test(test_order),	     cmocka_unit_test(test_agent_away),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
