@@ -147,6 +147,7 @@ check-vm: deb rpm ## the packages under systemd; virtual machines, which fail in
 	$(Q)BUILD=$(B) tests/lab/check-setup
 	$(Q)BUILD=$(B) tests/lab/check-sites there_and_back
 	$(Q)BUILD=$(B) tests/lab/check-postgres
+	$(Q)BUILD=$(B) tests/lab/check-ansible
 check-setup: deb ## from fresh virtual machines to a cluster that grows, changes and shrinks while a client is served (root, 4 min)
 	$(Q)BUILD=$(B) tests/lab/check-setup
 check-sites: deb ## two sites of two virtual machines each, and a volume that DRBD copies between them; also when one is lost (root, 8 min)

@@ -48,7 +48,9 @@ static uint8_t choose(struct copy_link *l, const struct copy_link_facts *f, ha_t
 
 	if (!has(f->heard, l->link)) {
 		best = best_of(l, f, good ? good : f->heard);
-		return ha_time_since(now, l->heard_since[best]) >= MEET_US ? best : l->link;
+		return ha_time_since(now, l->heard_since[best]) >= MEET_US + f->silence_us
+			       ? best
+			       : l->link;
 	}
 	if (f->tries && !f->connected && ha_time_since(now, l->tried_at) >= patience_us) {
 		l->avoided |= (uint8_t)(1U << l->link);
@@ -79,8 +81,8 @@ bool copy_link_choose(struct copy_link *l, const struct copy_link_facts *f, ha_t
 		l->avoided = 0;
 		if (has(f->heard, l->wished) || !has(f->heard, l->link))
 			l->link = l->wished;
-		if (first && f->heard)
-			l->link = best_of(l, f, f->heard);
+		if (first && f->hears) /* a former agent has mostly connected it there */
+			l->link = best_of(l, f, f->hears);
 	} else if (!f->late) {
 		l->link = choose(l, f, now);
 	}

@@ -23,6 +23,8 @@ struct copy_link {
 struct copy_link_facts {
 	uint8_t links[LINKS_MAX], n; /* config_copy_links() */
 	uint8_t heard;		     /* bit k: each node hears the other one by link k */
+	uint8_t hears;		     /* this one does; the other one may not have said so yet */
+	uint64_t silence_us;	     /* since it has said anything */
 	bool late; /* on all links: they go down one after the other, and none has failed */
 	bool connected;
 	bool tries; /* it may be connected, and the other copy is there */

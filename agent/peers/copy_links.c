@@ -91,9 +91,10 @@ bool copy_links_choose(struct copy_links *links, const struct host *host, uint8_
 
 	facts.n = config_copy_links(host->config, volume, facts.links);
 	if (host->core) {
-		facts.heard =
-			core_paths(host->core, self, other) & core_paths(host->core, other, self);
+		facts.hears = core_paths(host->core, self, other);
+		facts.heard = facts.hears & core_paths(host->core, other, self);
 		core_peer_info(host->core, other, clock_boot(), &peer);
+		facts.silence_us = peer.silence_us;
 		facts.late = peer.silence_us > 2 * host->config->timing.interval_us;
 		core_volume_info(host->core, index, &info);
 		facts.tries = links->volume[i].may && can_connect(info.on[self].copy) &&

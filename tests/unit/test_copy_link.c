@@ -32,8 +32,12 @@ static struct pair make(void)
 	struct pair p = {.now = {1000 * USEC_PER_SEC}};
 
 	for (int i = 0; i < 2; i++)
-		p.side[i].facts = (struct copy_link_facts){
-			.links = {1, 0, 2}, .n = 3, .heard = 7, .tries = true, .leads = i == 0};
+		p.side[i].facts = (struct copy_link_facts){.links = {1, 0, 2},
+							   .n = 3,
+							   .heard = 7,
+							   .hears = 7,
+							   .tries = true,
+							   .leads = i == 0};
 	return p;
 }
 
@@ -63,7 +67,8 @@ static void assert_link(const struct pair *p, uint8_t link, int moves)
 
 static void hear(struct pair *p, uint8_t heard)
 {
-	p->side[0].facts.heard = p->side[1].facts.heard = heard;
+	for (int k = 0; k < 2; k++)
+		p->side[k].facts.heard = p->side[k].facts.hears = heard;
 }
 
 /* The best link; when it fails the next one, and back when it has worked for a while. */
@@ -211,6 +216,22 @@ static void test_agent_away(void **)
 	assert_true(copy_link_choose(&left->link, &left->facts, p.now));
 }
 
+/* The next process of an agent is heard on one link first, and just then the other agent makes room
+ * for its own next one (rule J7). */
+static void test_successor(void **)
+{
+	struct pair p = make();
+	struct side *new = &p.side[0];
+
+	new->facts.heard = 1;
+	for (int i = 0; i < 20; i++) {
+		assert_false(copy_link_choose(&new->link, &new->facts, p.now));
+		assert_int_equal(new->link.link, 1);
+		p.now = ha_time_add(p.now, STEP_US);
+		new->facts.silence_us += STEP_US;
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -218,6 +239,7 @@ int main(void)
 		cmocka_unit_test(test_asked_for),    cmocka_unit_test(test_blocked),
 		cmocka_unit_test(test_disagreement), cmocka_unit_test(test_alone),
 		cmocka_unit_test(test_order),	     cmocka_unit_test(test_agent_away),
+		cmocka_unit_test(test_successor),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
