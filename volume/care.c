@@ -111,6 +111,9 @@ static void take_success(struct care *v, enum step step)
 		take_answer(v);
 	if (step == STEP_LIST)
 		take_list(v);
+	if (step == STEP_GROW) /* NOLINTNEXTLINE(cert-err34-c) */
+		(void)sscanf(v->printed, "sizes %" SCNu64 " %" SCNu64, &c->drbd.size_kib,
+			     &c->pair.drbd.size_kib);
 	if (step == STEP_UP || step == STEP_GROW)
 		c->made = c->settings.bytes;
 	if (step == STEP_UP)

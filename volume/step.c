@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What `holdfast-volume watch` has done by other processes, since it may hang. What they print is
  * for it: lines "state AHEAD LEFT" and "site AHEAD LEFT", one for each snapshot, one "room BYTES
- * FREE". */
+ * FREE", one "sizes KIB SITE_KIB". */
 #include "volume/plan.h"
 #include "volume/volume.h"
 
@@ -70,7 +70,7 @@ static bool remove_all(struct work *w, const char *)
 	return true;
 }
 
-static bool grow(struct work *w, const char *)
+static bool enlarge(struct work *w)
 {
 	uint64_t room = volume_room(w->v->size);
 	struct drbd d;
@@ -85,6 +85,16 @@ static bool grow(struct work *w, const char *)
 		return false;
 	return d.size_kib * 1024 >= room ? site_grow(w)
 					 : work_fail(w, "the other copy is not enlarged yet");
+}
+
+/* DRBD 8.4 has no event for a new size. */
+static bool grow(struct work *w, const char *)
+{
+	struct drbd d, site;
+	bool ahead;
+
+	return enlarge(w) && drbd_look(w, &d) && site_look(w, &site, &ahead) &&
+	       printf("sizes %" PRIu64 " %" PRIu64 "\n", d.size_kib, site.size_kib) > 0;
 }
 
 static bool declare(struct work *w, const char *)

@@ -145,6 +145,8 @@ class Resource:
         for key, fields in new.items():
             old = self.lines.get(key)
             changed = [f for f in fields if not old or f not in old]
+            if [k for k, _ in changed] == ['size'] and not self.kernel.nine:
+                continue  # 8.4 has no event for that
             if changed:
                 self.node.event(self.name, f'{"change" if old else "create"} {key} ' + ' '.join(f'{k}:{v}' for k, v in changed))
         self.lines = new
