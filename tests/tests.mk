@@ -147,6 +147,8 @@ check-vm: deb rpm ## the packages under systemd; virtual machines, which fail in
 	$(Q)BUILD=$(B) tests/lab/check-setup
 	$(Q)BUILD=$(B) tests/lab/check-sites there_and_back
 	$(Q)BUILD=$(B) tests/lab/check-postgres
+	$(Q)BUILD=$(B) tests/lab/check-ansible made library same_minute only_once
+check-ansible: deb ## Ansible makes, changes and updates a cluster of virtual machines, which reboot one at a time (root, 10 min)
 	$(Q)BUILD=$(B) tests/lab/check-ansible
 check-setup: deb ## from fresh virtual machines to a cluster that grows, changes and shrinks while a client is served (root, 4 min)
 	$(Q)BUILD=$(B) tests/lab/check-setup
@@ -154,6 +156,8 @@ check-sites: deb ## two sites of two virtual machines each, and a volume that DR
 	$(Q)BUILD=$(B) tests/lab/check-sites
 soak-volume: deb ## a database on a replicated volume, in virtual machines that fail by chance: make soak-volume [FAULTS=50]
 	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres MORE=postgresql-15 MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(or $(FAULTS),50)
+soak-commands: deb ## commands about volumes in a loop, on virtual machines with one processor: make soak-commands [MINUTES=60]
+	$(Q)BUILD=$(B) tests/lab/soak-commands $(MINUTES)
 bench-volume: deb ## a mounted ext4 on a replicated volume beside Pacemaker with drbd-utils, in virtual machines: make bench-volume [REPS=3]
 	$(Q)BUILD=$(B) REPS=$(REPS) tests/lab/bench-volume
 bench-database: deb ## a PostgreSQL on a replicated volume after a power cut, with and without the time of a watchdog, in virtual machines: make bench-database [REPS=3]
@@ -177,5 +181,5 @@ check: ##! every test, in about 30 minutes; one part: make check-unit, ...
 	$(Q)BUILD=$(B) tests/check
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
-.PHONY: soak-postgres bench-postgres check-fresh cmocka quick lab check-vm check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
+.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-fresh cmocka quick lab check-vm check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
 .SECONDARY:
