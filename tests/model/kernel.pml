@@ -535,6 +535,16 @@ inline begin()
 	:: d_step { at[b] == 0 && GRANTS(b) && token[b] ->                                     \
 		given[b] = MAX(given[b], token[b]); take_grant(token[b]);                      \
 		SAY("%d probes A's kernel, which has %d\n", b, k_lease) }
+/* K22: a pacer grants from now on, by a token that is older. */
+#ifdef MUTANT_AGED_RECEIPT
+#define COUNTED(b) token[b]
+#else
+#define COUNTED(b) L
+#endif
+#define PACES(b)                                                                               \
+	:: d_step { at[b] == 0 && GRANTS(b) && token[b] ->                                     \
+		given[b] = MAX(given[b], COUNTED(b)); take_grant(L);                           \
+		SAY("%d paces A's kernel, which has %d\n", b, k_lease) }
 /* K8: A's agent with b's kernel. */
 #define DELEGATES(b)                                                                           \
 	:: d_step { at[b] == 0 && GRANTS(b) && !deleg[b] -> deleg[b] = 1 + excluded[b];        \
@@ -585,6 +595,9 @@ active proctype kernel()
 	GRANTER(0) GRANTER(1)
 #ifndef NO_TOKENS
 	PROBES(0) PROBES(1)
+#endif
+#ifdef AGED
+	PACES(0) PACES(1)
 #endif
 #ifndef NO_DELEGATION
 #ifndef ONE
