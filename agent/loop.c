@@ -303,6 +303,8 @@ static bool wake_up(struct agent *agent)
 	uint64_t stall_us = agent->host.config->timing.interval_us;
 
 	agent->in_turn = true;
+	if (core_sleeps(agent->host.core)) /* only the kernel knows what was meanwhile */
+		step_now(agent, &tick);
 	if (!ha_time_reached(agent->armed, now))
 		return false;
 	if (late_us > agent->api.late_us_max)

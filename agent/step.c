@@ -108,6 +108,8 @@ static void note_event(struct agent *agent, const struct event *event)
 	/* both may have served, each its side: clients of the other come back at once (A8) */
 	if (event->id == EVENT_NODE_HEARD && config_has_arbiter(agent->host.config))
 		net_announce(agent->net, clock_boot());
+	if (event->id == EVENT_LINK_UP || event->id == EVENT_LINK_DOWN)
+		volumes_links_changed(agent->volumes, clock_boot());
 	if (event->id == EVENT_LEASE_VALID)
 		fencing_returned(agent->fencing);
 	if (event->id == EVENT_NODE_LATE)
@@ -140,6 +142,23 @@ static void add_probes(struct agent *agent, ha_time now)
 	}
 }
 
+/* Addresses with a lifetime live as long as there are beats, and the lease. */
+static void confirm_addresses(struct agent *agent, ha_time now)
+{
+	if (ha_time_before(now, agent->kernel.lease_until))
+		net_confirm(agent->net, now);
+}
+
+static void send_probes(struct agent *agent, const struct core_action *action, ha_time now)
+{
+	add_probes(agent, now);
+	hb_lan_send_probes(agent->lan);
+	if (!action->send.beat)
+		return;
+	kernel_beat(&agent->kernel, now);
+	confirm_addresses(agent, now);
+}
+
 static void send_vector(struct agent *agent, const struct core_action *action, ha_time now)
 {
 	const struct vector *v;
@@ -153,8 +172,7 @@ static void send_vector(struct agent *agent, const struct core_action *action, h
 	add_probes(agent, now);
 	hb_lan_send(agent->lan, v, action->send.whole, action->send.beat, now);
 	kernel_sent(&agent->kernel, v, now);
-	if (ha_time_before(now, agent->kernel.lease_until))
-		net_confirm(agent->net, now);
+	confirm_addresses(agent, now);
 }
 
 static void tell_answer(struct api *api, const struct core_action *action)
@@ -186,8 +204,7 @@ static void carry_out(struct agent *agent, const struct core_action *action, ha_
 		send_vector(agent, action, now);
 		break;
 	case CORE_ACTION_PROBE:
-		add_probes(agent, now);
-		hb_lan_send_probes(agent->lan);
+		send_probes(agent, action, now);
 		break;
 	case CORE_ACTION_PERSIST:
 		persist(agent);

@@ -54,19 +54,23 @@ static int add_timer(struct agent *agent)
  */
 static int serve_beats(struct agent *agent, bool has)
 {
-	struct pollfd fds[1 + LINKS_MAX] = {
-		{.fd = sd_event_get_fd(agent->host.event), .events = POLLIN}};
+	struct pollfd fds[2 + LINKS_MAX] = {
+		{.fd = sd_event_get_fd(agent->host.event), .events = POLLIN}, {.events = POLLIN}};
 
 	agent->news = has;
 	do {
 		uint64_t us = has ? 0 : ha_time_since(agent->armed, clock_boot());
 		struct timespec wait = {.tv_sec = us >= WAIT_US,
 					.tv_nsec = us >= WAIT_US ? 0 : 1000 * (long)us};
-		nfds_t links = agent->looks ? 0 : hb_lan_poll(agent->lan, fds + 1);
-		int ready = ppoll(fds, 1 + links, &wait, NULL);
+		nfds_t links = agent->looks ? 0 : hb_lan_poll(agent->lan, fds + 2);
+		int ready;
 
+		fds[1].fd = kernel_bell_fd(&agent->kernel);
+		ready = ppoll(fds, 2 + links, &wait, NULL);
 		if (ready < 0)
 			return errno == EINTR ? 0 : -errno;
+		if (fds[1].revents)
+			kernel_bell_heard(&agent->kernel);
 		if (ready > (fds[0].revents ? 1 : 0) || ha_time_reached(agent->armed, clock_boot()))
 			loop_beat(agent);
 	} while (!agent->news && !fds[0].revents);
@@ -87,6 +91,8 @@ static int turn_once(struct agent *agent)
 		ready = sd_event_wait(event, 0);
 	if (r < 0 || ready <= 0)
 		return r < 0 ? r : ready;
+	if (core_sleeps(agent->host.core)) /* whoever is served now may ask about its lease */
+		loop_turn(&agent->host);
 	agent->whole_at = HA_TIME_ZERO; /* whoever is served now may change anything */
 	return sd_event_dispatch(event);
 }

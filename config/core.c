@@ -6,6 +6,9 @@
 #include <errno.h>
 #include <string.h>
 
+#define LULL_US		     (250 * USEC_PER_MSEC)
+#define LULL_INTERVAL_MAX_US (20 * USEC_PER_MSEC)
+
 /* ---- hashes ---- */
 
 static uint64_t hash_text(uint64_t hash, const char *text)
@@ -174,6 +177,17 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 	}
 }
 
+/*
+ * docs/kernel.md, K19: where beats are few, a lull saves nothing worth its rules. An agent that
+ * hangs in its sleep is found so much later, which has to be little beside stall_timeout.
+ */
+static uint64_t lull_us(const struct core_config *core)
+{
+	uint64_t us = core->stall_timeout_us / 4 < LULL_US ? core->stall_timeout_us / 4 : LULL_US;
+
+	return core->interval_us <= LULL_INTERVAL_MAX_US && us >= 2 * core->timeout_us ? us : 0;
+}
+
 void config_to_core(const struct config *config, uint8_t self, struct core_config *ret)
 {
 	memset(ret, 0, sizeof *ret);
@@ -186,6 +200,7 @@ void config_to_core(const struct config *config, uint8_t self, struct core_confi
 	if (config_has_quorum_disk(config))
 		ret->disk_timeout_us = config->quorum_disk.timeout_us;
 	ret->probes = config->kernel_support != KERNEL_SUPPORT_OFF;
+	ret->lull_us = lull_us(ret);
 	ret->config_hash = config->hash;
 	ret->safety_hash = config->safety_hash;
 	ret->objects_hash = config->objects_hash;

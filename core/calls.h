@@ -431,6 +431,21 @@ void lease_refused(struct core *c, uint8_t node, uint64_t epoch);
 bool lease_may_grant(const struct core *c, unsigned int node);
 bool lease_grants(const struct core *c, unsigned int node);
 
+/* ---- lull.c: while nothing happens, the kernels keep the beat (rules K19 to K22) ---- */
+bool lull_paces(const struct core *c);
+/* By its newest vector; and for how long it may then send none. */
+bool lull_may_sleep(const struct core *c, unsigned int node);
+uint64_t lull_longest_us(const struct core *c);
+uint64_t lull_late_us(const struct core *c); /* between two beats: it ends the lull */
+/* Returns how much of that time counts for rule D3. */
+uint64_t lull_advance(struct core *c, const struct core_event *event, uint64_t elapsed_us);
+bool lull_asks(const struct core *c, unsigned int node); /* each probe to it is due */
+void lull_answered(struct core *c, const struct core_event *event, uint64_t silence_us);
+uint64_t lull_token_age(const struct core *c, unsigned int node, ha_time now);
+void lull_step(struct core *c);
+void lull_end(struct core *c);
+ha_time lull_deadline(const struct core *c);
+
 /* ---- kernel.c: the kernel path ---- */
 void kernel_advance(struct core *c, uint64_t add_us);
 void kernel_answer(struct core *c, const struct core_event *event);

@@ -93,6 +93,8 @@ int core_config_validate(const struct core_config *cfg)
 	if ((cfg->stall_timeout_us && cfg->stall_timeout_us < cfg->timeout_us) ||
 	    cfg->stall_timeout_us > LEASE_CONFIG_MAX_US)
 		return -EINVAL;
+	if (cfg->lull_us && (cfg->lull_us < cfg->timeout_us || cfg->lull_us > LEASE_CONFIG_MAX_US))
+		return -EINVAL;
 	for (uint8_t i = 0; i < cfg->n_nodes; i++) {
 		votes += cfg->nodes[i].votes;
 		if (!node_valid(cfg, i))
@@ -296,6 +298,7 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 	c->actions = actions;
 	actions->n = 0;
 	c->now = ha_time_max(now, c->now);
+	elapsed_us = lull_advance(c, event, elapsed_us);
 	if (event->type == CORE_EVENT_KERNEL)
 		lease_kernel_heard(c, event, elapsed_us);
 	lease_check(c); /* rule T3: before anything is taken in */
@@ -334,10 +337,11 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 
 ha_time core_deadline(const struct core *c)
 {
-	ha_time t = ha_time_min(send_deadline(c), detect_deadline(c));
+	ha_time t = ha_time_min(send_deadline(c), view_deadline(c));
 
-	t = ha_time_min(t, view_deadline(c));
-	if (c->lease_valid)
+	if (!core_sleeps(c)) /* else the kernel looks after both (rule K21) */
+		t = ha_time_min(t, detect_deadline(c));
+	if (!core_sleeps(c) && c->lease_valid)
 		t = ha_time_min(t, c->lease_until);
 	t = ha_time_min(t, request_deadline(c));
 	t = ha_time_min(t, ratio_deadline(c));
@@ -400,6 +404,7 @@ void core_check(const struct core *c)
 	assert(own(c)->timeout_us <= own(c)->lease_us);
 	check_kernel(c);
 	assert(!c->restless);
+	assert(!core_sleeps(c) || mode_holds_nothing(c)); /* rule K19 */
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		/* rules L3, G1: nothing runs without a lease, but for what is being stopped */
 		assert(!c->groups[g].run || (c->lease_valid && site_may_run(c, g)));

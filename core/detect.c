@@ -92,6 +92,9 @@ static void judge_stall(struct core *c, uint8_t node, bool beats, bool stalled)
 	if (stalled) {
 		core_say(c, EVENT_NODE_STALLED, node, age_us, limit_us, groups_held(c, node));
 		p->stall_since = p->head_received;
+		if (vector_pacers(&p->head)) /* its last beat was no vector (K20) */
+			p->stall_since =
+				ha_time_max(p->stall_since, (ha_time){c->now.us - p->silence_us});
 	} else if (beats) {
 		if (p->kernel.incarnation == p->head.incarnation) /* else: restarted */
 			core_say(c, EVENT_NODE_RESUMED, node,

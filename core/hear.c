@@ -223,5 +223,6 @@ void detect_vector(struct core *c, const struct vector *v, uint8_t link)
 	if (link < LINKS_MAX) {
 		p->links_known |= (uint8_t)(1U << link);
 		p->link_silence_us[link] = 0;
+		p->link_received[link] = c->now;
 	}
 }

@@ -24,7 +24,8 @@ void core_self_info(const struct core *c, ha_time now, struct core_self_info *re
 		.view = own(c)->installed,
 		.lease_until = c->lease_until,
 		.held_until = c->lease_valid ? held_until(c) : HA_TIME_ZERO,
-		.lease_valid = c->lease_valid && ha_time_before(now, c->lease_until),
+		.lease_valid =
+			c->lease_valid && (core_sleeps(c) || ha_time_before(now, c->lease_until)),
 		.quorate = own(c)->installed.epoch != 0,
 		.warm = own(c)->warm,
 		.store_failed = own(c)->store_failed,
@@ -162,7 +163,8 @@ void core_peer_info(const struct core *c, uint8_t node, ha_time now, struct core
 			p->quarantine_until.us ? ha_time_since(p->quarantine_until, now) : 0,
 		.keeps_us_out = p->heard && node_mask_has(h->quarantined, c->self),
 		.config_differs = p->verified && p->config_differs,
-		.grants_us = ha_time_before(now, p->lease_until),
+		.grants_us = ha_time_before(now, p->lease_until) ||
+			     (core_sleeps(c) && lull_may_sleep(c, node)), /* when it is asked */
 		.we_grant = lease_grants(c, node),
 		.permit = place_has_permit(c, node),
 		.installed = h->installed,
@@ -176,6 +178,8 @@ void core_peer_info(const struct core *c, uint8_t node, ha_time now, struct core
 
 uint8_t core_paths(const struct core *c, uint8_t from, uint8_t to)
 {
+	if (from == to)
+		return 0;
 	return is_self(c, from) ? c->peers[to].paths : c->peers[from].head.peer[to].paths;
 }
 

@@ -62,6 +62,7 @@ struct peer {
 	ha_time config_since;
 	uint64_t silence_us; /* counted by rule D3 */
 	uint64_t link_silence_us[LINKS_MAX];
+	ha_time link_received[LINKS_MAX];	     /* the newest vector */
 	uint64_t limit_us, link_limit_us[LINKS_MAX]; /* of these silences (rule R4) */
 	uint8_t links_known;			     /* bit k: link k was heard at least once */
 	uint8_t paths;
@@ -355,6 +356,16 @@ struct quorum_disk {
 	struct disk_seen seen[NODES_MAX];
 };
 
+/* docs/kernel.md, K19 to K22 */
+struct lull {
+	node_mask pacers; /* as this node offers it; 0: it does not */
+	bool on;	  /* all do */
+	ha_time since;	  /* it offers, or does not any more */
+	node_mask owed;	  /* pacers of whose kernels it has no token since it woke up */
+	bool grants_due;  /* one has just come */
+	ha_time paced[LULL_NODES_MAX];
+};
+
 struct clique_input {
 	node_mask edges[NODES_MAX]; /* by node: its mutual neighbours among the candidates */
 	uint8_t groups[NODES_MAX];  /* by node: how many it is to run */
@@ -436,7 +447,7 @@ struct core {
 	uint64_t delegated_lease_us; /* the longest lease that it may be granting */
 	bool delegate_again;	     /* it may not have been told (rule K16) */
 
-	bool resumed; /* what came while there was no agent is lost (rule K16) */
+	bool resumed; /* what came meanwhile is lost (rule K16), or not read yet (K21) */
 	/* the newest time that this agent did not run, beyond what counts as silence (rule D3) */
 	ha_time gap_end;
 	uint64_t gap_us;
@@ -526,6 +537,7 @@ struct core {
 	uint64_t sent_hash, view_told;
 	ha_time stirred; /* something has happened that others act on, here or there */
 	struct vector out;
+	struct lull lull;
 
 	unsigned int todo; /* enum todo, as bits: by todo() and todo_done() alone */
 	bool restless;	   /* TODO_AGAIN after SETTLE_MAX passes: a defect (core_check()) */

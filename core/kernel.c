@@ -84,6 +84,7 @@ void kernel_answer(struct core *c, const struct core_event *event)
 	k->rtt_us = ha_time_since(c->now, a->stamp);
 	path_up(c, a->from, link, silence_us);
 	note_dark(c, p, a);
+	lull_answered(c, event, silence_us);
 	if (a->grant &&
 	    regroup_counts(c, a->from)) /* in the name of its agent, which may be frozen (K8) */
 		lease_granted(c, a->from, a->stamp, a->lease_us);
@@ -94,9 +95,11 @@ void kernel_answer(struct core *c, const struct core_event *event)
 	k->incarnation = a->from_incarnation;
 	k->gone = a->gone;
 	k->leased = a->leased;
-	if (k->idle || is_idle(c, a->age_us))
+	bool idle = is_idle(c, a->age_us) && !(c->lull.on && lull_may_sleep(c, a->from));
+
+	if (k->idle || idle)
 		k->awake_us = 0;
-	k->idle = is_idle(c, a->age_us);
+	k->idle = idle;
 	k->age_us = a->age_us;
 	k->token = a->token;
 	k->lease_epoch = a->lease_epoch;
@@ -128,8 +131,10 @@ uint64_t kernel_stall_limit(const struct core *c)
 uint64_t kernel_stall_age(const struct core *c, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
+	uint64_t slept_us = lull_may_sleep(c, node) ? lull_longest_us(c) : 0;
+	uint64_t age_us = p->kernel.age_us > slept_us ? p->kernel.age_us - slept_us : 0;
 
-	return p->kernel.age_us > p->silence_us ? p->kernel.age_us : p->silence_us;
+	return age_us > p->silence_us ? age_us : p->silence_us;
 }
 
 uint64_t kernel_stall_left(const struct core *c, unsigned int node)
@@ -184,7 +189,7 @@ bool core_probe_is_due(const struct core *c, uint8_t node)
 	const struct peer *p = &c->peers[node];
 	uint64_t interval = c->cfg.interval_us, beats = c->cfg.timeout_us / interval;
 
-	return beats < PROBE_BEATS_MIN || !p->heard || p->stalled ||
+	return beats < PROBE_BEATS_MIN || !p->heard || p->stalled || lull_asks(c, node) ||
 	       !node_mask_has(own(c)->installed.members, node) ||
 	       p->silence_us > interval + interval / 4 ||
 	       p->kernel.silence_us + interval / 2 >= beats / 3 * interval;
@@ -205,6 +210,8 @@ void core_probe(struct core *c, uint8_t node, ha_time now, struct probe *ret)
 		ret->installed = own(c)->installed.epoch;
 		ret->outside = !c->cfg.arbiter && !node_mask_has(own(c)->installed.members, node);
 	}
+	if (lull_paces(c) && !node_mask_has(c->lull.pacers, node))
+		ret->alarm_us = lull_late_us(c);
 	if (!grants(c, node))
 		return;
 	ret->grant = true;
@@ -213,4 +220,9 @@ void core_probe(struct core *c, uint8_t node, ha_time now, struct probe *ret)
 	p->granted_clear =
 		ha_time_max(p->granted_clear,
 			    ha_time_add(p->kernel.received, lease_clear_us(c, ret->lease_us)));
+	ret->token_age_us = lull_token_age(c, node, ret->stamp);
+	if (ret->token_age_us)
+		p->granted_clear =
+			ha_time_max(p->granted_clear,
+				    ha_time_add(ret->stamp, lease_clear_us(c, ret->lease_us)));
 }

@@ -312,7 +312,7 @@ void lease_kernel_heard(struct core *c, const struct core_event *event, uint64_t
 			p->lease_until = ha_time_max(p->lease_until, event->kernel.until[n]);
 	}
 	extend_lease(c);
-	if (!over || ha_time_reached(c->lease_until, c->now))
+	if (!over || core_sleeps(c) || ha_time_reached(c->lease_until, c->now))
 		return;
 	core_say(c, EVENT_LEASE_KEPT, NODE_NONE, elapsed_us, over_us, still_granting(c));
 }

@@ -126,6 +126,8 @@ int core_resume(struct core *c, const struct core_config *config,
 	drop_write(c);
 	disk_resume(c);
 	site_resume(c);
+	if (c->lull.pacers) /* the alarm was that of the former agent */
+		lull_end(c);
 	c->n_queue = 0; /* who asked has gone */
 	operate_config_ready(c, &(struct core_event){0});
 	/* both are told again, before anything is sent (rule K9) */

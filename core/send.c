@@ -167,7 +167,7 @@ static bool follows(const struct core *c)
 {
 	uint8_t first = own(c)->installed.coordinator;
 
-	return has_many_beats(c) && own(c)->installed.epoch && !is_self(c, first) &&
+	return has_many_beats(c) && own(c)->installed.epoch && !is_self(c, first) && !c->lull.on &&
 	       c->peers[first].heard && !c->peers[first].stalled;
 }
 
@@ -201,9 +201,45 @@ static void send(struct core *c, bool beat, bool called)
 		plan_beat(c, called);
 }
 
+static bool has_news(const struct core *c)
+{
+	return todo_is(c, TODO_SEND) && ha_time_since(c->now, c->last_sent) >= min_gap_us(c);
+}
+
+/* Rule K20: pacers beat by probes. Vectors are rare, and follow that of the first pacer. */
+static void send_in_lull(struct core *c)
+{
+	unsigned int first = node_mask_first(c->lull.pacers);
+	uint64_t silent_us = ha_time_since(c->now, c->last_sent);
+	bool beat = lull_paces(c) && ha_time_reached(c->next_beat, c->now);
+	bool called = !is_self(c, first) && c->peers[first].head_received.us == c->now.us &&
+		      silent_us >= c->cfg.lull_us / 2;
+
+	if (called || has_news(c) || (beat && is_self(c, first) && silent_us >= c->cfg.lull_us)) {
+		send(c, beat || called, called);
+	} else if (beat) {
+		core_act(c, CORE_ACTION_PROBE)->send.beat = true;
+		plan_beat(c, false);
+	}
+}
+
+static void send_awake(struct core *c)
+{
+	bool called = is_called(c), soon = has_news(c), stalled;
+	bool beat = called || ha_time_reached(c->next_beat, c->now);
+	bool again = ha_time_reached(again_at(c, &stalled), c->now);
+
+	if (beat || soon || again)
+		c->last_asked = c->now;
+	if (beat || soon || (again && !stalled))
+		send(c, beat, called);
+	else if (again || c->lull.grants_due)
+		(void)core_act(c, CORE_ACTION_PROBE);
+	c->lull.grants_due = false;
+}
+
 void send_step(struct core *c)
 {
-	bool called, stalled;
 	uint64_t hash;
 
 	if (!c->ready)
@@ -214,16 +250,11 @@ void send_step(struct core *c)
 		c->stirred = c->now;
 		todo(c, TODO_SEND);
 	}
-	called = is_called(c);
-	bool beat = called || ha_time_reached(c->next_beat, c->now);
-	bool soon = todo_is(c, TODO_SEND) && ha_time_since(c->now, c->last_sent) >= min_gap_us(c);
-	bool again = ha_time_reached(again_at(c, &stalled), c->now);
-	if (beat || soon || again)
-		c->last_asked = c->now;
-	if (!beat && !soon && again && stalled)
-		(void)core_act(c, CORE_ACTION_PROBE);
-	else if (beat || soon || again)
-		send(c, beat, called);
+	lull_step(c);
+	if (c->lull.on)
+		send_in_lull(c);
+	else
+		send_awake(c);
 }
 
 /* Of many nodes that start together each is heard by each, and until they agree on a view nobody
@@ -257,10 +288,12 @@ bool core_is_calm(const struct core *c, ha_time now, ha_time *ret_look)
 ha_time send_deadline(const struct core *c)
 {
 	bool stalled;
-	ha_time t = ha_time_min(c->next_beat, again_at(c, &stalled));
+	ha_time t = c->lull.on ? lull_deadline(c) : again_at(c, &stalled);
 
 	if (!c->ready)
 		return HA_TIME_NEVER;
+	if (!core_sleeps(c))
+		t = ha_time_min(t, c->next_beat);
 	if (todo_is(c, TODO_SEND))
 		t = ha_time_min(t, ha_time_add(c->last_sent, min_gap_us(c)));
 	return t;
@@ -291,7 +324,9 @@ static struct peer_entry make_entry(struct core *c, uint8_t n, ha_time now)
 	};
 
 	if (is_self(c, n))
-		return (struct peer_entry){.incarnation = own(c)->incarnation, .stamp = now};
+		return (struct peer_entry){.incarnation = own(c)->incarnation,
+					   .stamp = now,
+					   .paths = (uint8_t)c->lull.pacers};
 	if (!p->echo_incarnation) { /* by our disk only (rule P6) */
 		e.incarnation = p->blank ? 0 : p->known;
 		e.stamp = p->known_stamp;

@@ -108,7 +108,8 @@ struct hb_kernel *hb_kernel_free(struct hb_kernel *kernel)
 	cleanup_closep(&kernel->news_fd);
 	cleanup_closep(&kernel->unit_fd);
 	free(kernel->interfaces.at);
-	bpf_object__close(kernel->object); /* takes NULL */
+	ring_buffer__free(kernel->bell); /* both take NULL */
+	bpf_object__close(kernel->object);
 	free(kernel);
 	return NULL;
 }

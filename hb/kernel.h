@@ -18,7 +18,8 @@
 #define KERNEL_TC_HANDLE     0x4846 /* "HF" */
 #define KERNEL_TC_HANDLES    2
 #define KERNEL_TC_PRIORITY   1
-#define KERNEL_NO_TCX	     "HOLDFAST_NO_TCX" /* set in the environment: as on older kernels */
+#define KERNEL_NO_TCX	     "HOLDFAST_NO_TCX"	  /* set in the environment: as on older kernels */
+#define KERNEL_NO_TIMERS     "HOLDFAST_NO_TIMERS" /* likewise */
 #define KERNEL_TOUCHED_MAX   32
 #define KERNEL_ADDRESSES_MAX 512 /* elements of hf_addresses */
 #define KERNEL_STATE_NAME    "hf_state"
@@ -65,7 +66,9 @@ struct hb_kernel {
 	struct bpf_object *object;
 	int state_fd, addresses_fd; /* of the object */
 	int program_fd[PROGRAM_COUNT_];
-	int unit_fd; /* the program for cgroups of units; -1: not loaded yet */
+	struct ring_buffer *bell; /* NULL: there are no alarms */
+	int alarms_fd, bell_fd;	  /* of the object */
+	int unit_fd;		  /* the program for cgroups of units; -1: not loaded yet */
 	struct hb_kernel_program program[PROGRAM_COUNT_];
 	struct kernel_interfaces interfaces;
 	unsigned int turn; /* where the next look at old ones begins */
@@ -96,6 +99,11 @@ _must_check_ int kernel_load(struct hb_kernel *kernel, int state_fd, int address
 			     char error[HB_ERROR_SIZE]);
 /* The one for units, on the same maps. */
 _must_check_ int kernel_load_unit(struct hb_kernel *kernel, char error[HB_ERROR_SIZE]);
+
+/* ---- hb/kernel_alarm.c ---- */
+
+/* Of an object that was loaded with timers. */
+_must_check_ int kernel_alarm_open(struct hb_kernel *kernel);
 
 /* ---- hb/kernel_netlink.c ---- */
 

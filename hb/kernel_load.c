@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 static const char *const NAMES[PROGRAM_COUNT_] = {
@@ -96,7 +97,15 @@ static int find_parts(struct hb_kernel *kernel, uint64_t load_us)
 	return 0;
 }
 
-int kernel_load(struct hb_kernel *kernel, int state_fd, int addresses_fd, char error[HB_ERROR_SIZE])
+static int allow_timers(struct bpf_object *object)
+{
+	struct bpf_map *map = bpf_object__find_map_by_name(object, ".rodata.timers");
+
+	return map ? bpf_map__set_initial_value(map, &(__u32){1}, sizeof(__u32)) : -ENOENT;
+}
+
+static int load(struct hb_kernel *kernel, int state_fd, int addresses_fd, bool timers,
+		char error[HB_ERROR_SIZE])
 {
 	ha_time start = clock_boot();
 	int r;
@@ -111,11 +120,26 @@ int kernel_load(struct hb_kernel *kernel, int state_fd, int addresses_fd, char e
 		return kernel_error(error, r,
 				    "cannot take over the BPF maps of the former holdfastd");
 	choose(kernel->object, false);
-	r = bpf_object__load(kernel->object);
+	r = timers ? allow_timers(kernel->object) : 0;
+	if (r >= 0)
+		r = bpf_object__load(kernel->object);
 	if (r < 0)
 		return kernel_error(error, r, "the kernel refused our BPF programs");
 	r = find_parts(kernel, ha_time_since(clock_boot(), start));
+	if (r >= 0 && timers)
+		r = kernel_alarm_open(kernel);
 	return r < 0 ? kernel_error(error, r, "our BPF object is not complete") : 0;
+}
+
+/* The one place that decides whether this node can sleep: without timers no probe is ever noted as
+ * paced, and the core stays awake (rule K21). */
+int kernel_load(struct hb_kernel *kernel, int state_fd, int addresses_fd, char error[HB_ERROR_SIZE])
+{
+	if (!getenv(KERNEL_NO_TIMERS) && load(kernel, state_fd, addresses_fd, true, error) >= 0)
+		return 0;
+	bpf_object__close(kernel->object);
+	kernel_error_begin();
+	return load(kernel, state_fd, addresses_fd, false, error);
 }
 
 int hb_kernel_program(const struct hb_kernel *kernel, unsigned int index,

@@ -9,6 +9,7 @@
 
 /* A peer that was silent for so many timeouts has no say in which key we sign with. */
 #define KEY_TOLD_TIMEOUTS 4
+#define KEY_TOLD_LULL_US  USEC_PER_SEC /* more, if it has offered a lull */
 
 /* Datagrams that can wait to be handed out, beside one `last` and one `unverified` a peer. */
 static size_t slot_count(const struct hb_limits *limits)
@@ -174,9 +175,11 @@ void lan_choose_key(struct hb_lan *lan, ha_time now)
 		return;
 	for (uint8_t n = 0; n < lan->limits.n_nodes; n++) {
 		const struct lan_peer *peer = &lan->peer[n];
+		uint64_t us =
+			KEY_TOLD_TIMEOUTS * lan->timeout_us + (peer->lull ? KEY_TOLD_LULL_US : 0);
 
 		if (peer->key_told.us > 0 && !peer->knows_newest_key &&
-		    ha_time_since(now, peer->key_told) < KEY_TOLD_TIMEOUTS * lan->timeout_us)
+		    ha_time_since(now, peer->key_told) < us)
 			lan->keys.sign = 1;
 	}
 }

@@ -43,6 +43,7 @@ struct lan_path {
 	socklen_t address_bytes; /* 0: the peer has no such link */
 	struct link_window window;
 	ha_time arrived; /* the newest beat by this link */
+	bool lull;	 /* it offered one: the next one need not come soon (K20) */
 	struct rtt rtt;
 	struct hb_link_stats stats;
 	/* The kernel path: stamps of the newest probe sent, and of the newest one answered. */
@@ -79,6 +80,7 @@ struct lan_peer {
 
 	uint8_t minor;	       /* the version that it speaks; 0: not heard yet */
 	bool knows_newest_key; /* it accepts our first key */
+	bool lull;	       /* its newest vector offers one */
 	ha_time key_told;      /* when it last told; zero: never */
 
 	struct lan_path path[LINKS_MAX];

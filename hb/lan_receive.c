@@ -131,14 +131,18 @@ static void note_key(struct hb_lan *lan, struct lan_peer *peer, ha_time now)
 	peer->minor = d->minor;
 	peer->knows_newest_key = d->newest_key == lan->keys.id[0] || d->key == 0;
 	peer->key_told = now;
+	if (!d->lean)
+		peer->lull = vector_pacers(&d->vector.head) != 0;
 }
 
 static void count_arrival(struct hb_lan *lan, struct lan_path *path, const struct lan_arrival *a)
 {
 	uint64_t gap = ha_time_since(a->at, path->arrived);
 
-	if (path->arrived.us > 0 && lan->late_us > 0 && gap > lan->late_us)
+	if (path->arrived.us > 0 && lan->late_us > 0 && gap > lan->late_us && !path->lull)
 		path->stats.late++;
+	if (!lan->decoded.lean)
+		path->lull = vector_pacers(&lan->decoded.vector.head) != 0;
 	if (path->arrived.us == 0 || gap >= lan->timeout_us) { /* a loss: it begins anew */
 		path->stats.heard_since = a->at;
 		path->stats.gap_us_max = 0;

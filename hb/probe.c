@@ -101,7 +101,9 @@ void hb_probe_encode(const struct hb_probe_route *route, const struct probe *pro
 			 .installed = probe->installed,
 			 .to_incarnation = probe->to_incarnation,
 			 .token = probe->grant ? probe->token : 0,
-			 .lease_us = probe->grant ? probe->lease_us : 0},
+			 .lease_us = probe->grant ? probe->lease_us : 0,
+			 .progress = probe->alarm_us,
+			 .age_us = probe->grant ? probe->token_age_us : 0},
 	};
 	__u64 mac[2] = {};
 

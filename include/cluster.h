@@ -304,7 +304,7 @@ struct peer_entry {
 	ha_time stamp;	      /* newest send time heard, on the peer's own clock: the echo */
 	uint32_t age_us;      /* since the beat with that stamp was received; saturates */
 	uint32_t clear_us;    /* until every grant to it has surely run out (rule L4) */
-	uint8_t paths;	      /* bit k: link k delivered within `timeout` */
+	uint8_t paths;	      /* bit k: link k delivered within `timeout`; own: vector_pacers() */
 	bool heard;
 	bool grant; /* grants a lease for `stamp`, of vector.lease_us (rule L1) */
 };
@@ -436,6 +436,14 @@ struct vector_head {
 	struct answer answers[NODES_MAX];
 };
 
+#define LULL_NODES_MAX 8 /* more have no lull */
+
+/* With whom as pacers its sender offers a lull (docs/kernel.md, K19); 0: it does not. */
+static inline node_mask vector_pacers(const struct vector_head *head)
+{
+	return head->node < head->n_peers ? head->peer[head->node].paths : 0;
+}
+
 /*
  * A vector, or the part of one that a datagram carries: `head` is always whole, each row range
  * may cover some rows only. The row pointers belong to whoever made the vector: core_vector()
@@ -482,6 +490,8 @@ struct probe {
 	uint64_t to_incarnation; /* of the peer's agent, as far as it is known; 0: not */
 	uint64_t token;		 /* of the peer's kernel, that is granted for lease_us */
 	uint64_t lease_us;
+	uint64_t token_age_us; /* the grant begins so much after the token was made (rule K22) */
+	uint64_t alarm_us;     /* wake the agent if no other one comes within this (K21); 0: no */
 	bool grant;
 	bool outside; /* the installed view is without the peer: a refusal (rule K5) */
 };

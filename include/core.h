@@ -196,6 +196,8 @@ struct core_event {
 			ha_time until[NODES_MAX]; /* by peer; HA_TIME_ZERO: no grant */
 			uint64_t refused_epoch;	  /* rule K5; 0: it was not */
 			uint8_t refused_by;
+			/* by pacer: its newest probe that has set the alarm (K21); ZERO: none */
+			ha_time paced[LULL_NODES_MAX];
 		} kernel;
 		struct {
 			uint64_t number; /* of the delegation that is in force now */
@@ -234,7 +236,8 @@ enum core_action_type {
 	CORE_ACTION_DISK,	  /* one round on the quorum disk; answer with DISK, however late */
 	CORE_ACTION_VOLUME,	  /* what DRBD may do with a volume, until the next one about it */
 	CORE_ACTION_SITE,	  /* read etcd's record, or write it; answer with SITE_RECORD */
-	CORE_ACTION_PROBE,	  /* core_probe() where it is due, but no vector */
+	CORE_ACTION_PROBE, /* core_probe() where it is due, but no vector; with `send.beat` it
+				   * counts as one for who asks our kernel (K20) */
 	CORE_ACTION_TYPE_COUNT_
 };
 
@@ -369,6 +372,14 @@ const struct vector *core_vector(struct core *core, ha_time now);
  * is due. Each call is one sending: what it grants counts as granted. */
 bool core_probe_is_due(const struct core *core, uint8_t node);
 void core_probe(struct core *core, uint8_t node, ha_time now, struct probe *ret);
+
+/*
+ * The lull (K21). While core_paced_by() names nodes, CORE_EVENT_KERNEL tells of them before each
+ * other event. While core_sleeps(), it is to be stepped when the kernel rings, and before it is
+ * asked anything.
+ */
+node_mask core_paced_by(const struct core *core);
+bool core_sleeps(const struct core *core);
 
 /* There are many nodes, and nothing happens: what they say may wait for a look at `*ret_look`. */
 bool core_is_calm(const struct core *core, ha_time now, ha_time *ret_look);

@@ -170,6 +170,7 @@ struct core_config {
 	uint64_t safety_hash;
 	uint64_t objects_hash;
 	uint64_t config_generation; /* of this configuration; 0: none was ever applied */
+	uint64_t lull_us;	    /* between vectors while nothing happens (K19); 0: no lull */
 	bool kernel;		    /* this node has the kernel path (rules K1 to K12) */
 	bool probes;		    /* the caller asks core_probe() with each SEND: for replays */
 	/* docs/fencing.md */

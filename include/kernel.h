@@ -117,6 +117,13 @@ struct hb_kernel_lease {
 bool hb_kernel_refuses(const struct hb_kernel *kernel); /* it has a refused_epoch */
 void hb_kernel_read(const struct hb_kernel *kernel, ha_time now, struct hb_kernel_lease *ret);
 
+/* Readable when a probe of a pacer is late (rule K21), until hb_kernel_bell_heard(); -1: this
+ * kernel has no timers. */
+int hb_kernel_bell_fd(const struct hb_kernel *kernel);
+void hb_kernel_bell_heard(struct hb_kernel *kernel);
+/* When a probe of that node has last set the alarm; HA_TIME_ZERO: never. One system call. */
+ha_time hb_kernel_paced(const struct hb_kernel *kernel, uint8_t node);
+
 /*
  * Floating IPs under lease (rule K12), by address: `ip` has 4 or 16 bytes in network order.
  * -ENOSPC (over NET_FIPS_MAX), -errno. Protecting twice is fine.

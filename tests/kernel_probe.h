@@ -24,6 +24,8 @@ static inline struct kernel_probe kernel_probe_of(uint8_t from, uint8_t to, cons
 		.to_incarnation = p->to_incarnation,
 		.token = p->token,
 		.lease_us = p->lease_us,
+		.progress = p->alarm_us,
+		.age_us = p->token_age_us,
 	};
 }
 

@@ -237,21 +237,34 @@ void kernel_dispatch(struct kernel_path *k, ha_time now)
 
 bool kernel_news(struct kernel_path *k, ha_time now, struct core_event *ret)
 {
+	node_mask pacers = core_paced_by(k->host->core);
+	bool due = pacers || ha_time_reached(k->lease_until, now);
 	struct hb_kernel_lease lease;
+	unsigned int n;
 
-	if (!k->programs || !k->lease_until.us ||
-	    (ha_time_before(now, k->lease_until) && !hb_kernel_refuses(k->programs)))
+	if (!k->programs || !k->lease_until.us || (!due && !hb_kernel_refuses(k->programs)))
 		return false;
 	hb_kernel_read(k->programs, now, &lease);
-	if (lease.number != k->lease_number ||
-	    (!lease.refused_epoch && ha_time_before(now, k->lease_until)))
+	if (lease.number != k->lease_number || (!due && !lease.refused_epoch))
 		return false;
 	*ret = (struct core_event){.type = CORE_EVENT_KERNEL,
 				   .kernel = {.lease = lease.number,
 					      .refused_epoch = lease.refused_epoch,
 					      .refused_by = lease.refused_by}};
 	memcpy(ret->kernel.until, lease.until, sizeof ret->kernel.until);
+	node_mask_for_each (n, pacers)
+		ret->kernel.paced[n] = hb_kernel_paced(k->programs, (uint8_t)n);
 	return true;
+}
+
+int kernel_bell_fd(const struct kernel_path *k)
+{
+	return k->programs && core_sleeps(k->host->core) ? hb_kernel_bell_fd(k->programs) : -1;
+}
+
+void kernel_bell_heard(struct kernel_path *k)
+{
+	hb_kernel_bell_heard(k->programs);
 }
 
 bool kernel_lease(struct kernel_path *k, const struct core_action *action)
@@ -288,7 +301,14 @@ void kernel_sent(struct kernel_path *k, const struct vector *v, ha_time now)
 		k->incarnation = v->head.incarnation;
 		hb_kernel_begin(k->programs, v->head.incarnation);
 	}
-	hb_kernel_progress(k->programs, v->head.sequence, now);
+	k->sequence = v->head.sequence;
+	kernel_beat(k, now);
+}
+
+void kernel_beat(struct kernel_path *k, ha_time now)
+{
+	if (k->programs)
+		hb_kernel_progress(k->programs, k->sequence, now);
 }
 
 /* ---- floating IPs ---- */

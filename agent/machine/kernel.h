@@ -18,6 +18,7 @@ struct kernel_path {
 	int refused;		     /* -errno: why; 0: it does not, or is to */
 	char problem[HB_ERROR_SIZE]; /* the same in words */
 	uint64_t incarnation;	     /* that peers' probes are told; 0: none yet */
+	uint64_t sequence;	     /* of the last vector */
 	ha_time lease_until;	     /* what the core said last */
 	uint64_t lease_number;
 	ha_time look_at; /* at the interfaces again */
@@ -56,6 +57,11 @@ void kernel_dispatch(struct kernel_path *kernel, ha_time now);
 
 /* True if the core is to be told *ret before anything else happens at `now` (rules K5, K7). */
 _must_check_ bool kernel_news(struct kernel_path *kernel, ha_time now, struct core_event *ret);
+/* Readable when the core, which sleeps, is to wake up (rule K21); -1: it is awake. */
+int kernel_bell_fd(const struct kernel_path *kernel);
+void kernel_bell_heard(struct kernel_path *kernel);
+/* Probes went out in the place of a vector: this agent runs (rule K20). */
+void kernel_beat(struct kernel_path *kernel, ha_time now);
 /* Actions of the core. True: the kernel ends all floating IPs by itself, on whatever interface they
  * are, now or soon. */
 bool kernel_lease(struct kernel_path *kernel, const struct core_action *action);

@@ -53,6 +53,7 @@ struct volumes {
 	char problem[VOLUME_PROBLEM_SIZE];
 	struct copy copies[VOLUMES_MAX];
 	struct copy_links links;
+	ha_time look_until; /* at the links, also if nothing else wakes the agent */
 	struct ends ends;
 	uint32_t last_order;
 	struct open_order orders[ORDERS_MAX];
@@ -421,7 +422,16 @@ void volumes_reload(struct volumes *v)
 
 ha_time volumes_deadline(const struct volumes *v)
 {
-	return companion_deadline(&v->process);
+	bool looks = ha_time_before(v->links.looked_at, v->look_until);
+
+	return ha_time_min(companion_deadline(&v->process),
+			   looks ? ha_time_add(v->links.looked_at, LINKS_US) : HA_TIME_NEVER);
+}
+
+void volumes_links_changed(struct volumes *v, ha_time now)
+{
+	if (v->process.fd >= 0)
+		v->look_until = ha_time_add(now, 10 * LINKS_US);
 }
 
 static void on_let_go(void *, bool good, const char *problem)

@@ -51,6 +51,8 @@ _must_check_ int volumes_order(struct volumes *volumes, const struct volume_orde
 /* Nobody waits for these answers any more. */
 void volumes_forget(struct volumes *volumes, const void *userdata);
 
+/* A link to another node went down or came back. */
+void volumes_links_changed(struct volumes *volumes, ha_time now);
 ha_time volumes_deadline(const struct volumes *volumes);
 void volumes_dispatch(struct volumes *volumes, ha_time now);
 

@@ -63,7 +63,7 @@ static void code_numbers(struct codec *c, struct core_config *config)
 		&config->request_timeout_us, &config->flap_window_us,	 &config->quarantine_us,
 		&config->quarantine_max_us,  &config->failure_expiry_us, &config->stall_timeout_us,
 		&config->disk_timeout_us,    &config->site_lease_us,	 &config->site_margin_us,
-		&config->site_failover_us,   &config->site_wait_us,
+		&config->site_failover_us,   &config->site_wait_us,	 &config->lull_us,
 	};
 
 	for (size_t i = 0; i < sizeof us / sizeof us[0]; i++)

@@ -76,6 +76,14 @@ static void code_times(struct codec *c, struct trace_scratch *scratch, struct co
 		codec_u64(c, &times[n].us);
 }
 
+static void code_paced(struct codec *c, struct trace_scratch *, struct core_event *, void *field)
+{
+	ha_time *times = field;
+
+	for (uint8_t n = 0; n < LULL_NODES_MAX; n++)
+		codec_u64(c, &times[n].us);
+}
+
 static void code_text(struct codec *c, struct trace_scratch *scratch, struct core_event *,
 		      void *field)
 {
@@ -204,6 +212,7 @@ static const struct {
 	HAS(PROBE_ANSWER, probe.answer.leased), HAS(PROBE_ANSWER, probe.link),
 	HAS(KERNEL, kernel.lease), HAS(KERNEL, kernel.until), HAS(KERNEL, kernel.refused_epoch),
 	HAS(KERNEL, kernel.refused_by),
+	{CORE_EVENT_KERNEL, offsetof(struct core_event, kernel.paced), code_paced},
 	HAS(TAKEN_BACK, taken_back.number), HAS(TAKEN_BACK, taken_back.granted_at),
 	HAS(FENCE_DONE, fence_done.operation), HAS(FENCE_DONE, fence_done.result),
 	HAS(FENCE_DONE, fence_done.text),

@@ -43,8 +43,8 @@ struct kernel_probe {
 	__u64 token;
 	__u64 lease_us;
 	__u64 to_lease_epoch;
-	__u64 progress;
-	__u64 age_us;
+	__u64 progress; /* of a probe: its alarm, us (K21) */
+	__u64 age_us;	/* of a probe: of its token (K22) */
 };
 
 /* Tokens, grants and the agent's word are one number, so that each is read and written whole. */

@@ -120,7 +120,7 @@ LEASE_INLINE int lease_take_refusal(struct kernel_state *s, const struct kernel_
 LEASE_INLINE void lease_take_grant(struct kernel_state *s, struct kernel_peer *peer,
 				   const struct kernel_probe *p, __u64 now)
 {
-	__u64 generation = lease_generation(p->token), until;
+	__u64 generation = lease_generation(p->token), from = lease_time(p->token), until;
 
 	if (!(p->flags & KERNEL_FLAG_GRANT))
 		return;
@@ -129,8 +129,8 @@ LEASE_INLINE void lease_take_grant(struct kernel_state *s, struct kernel_peer *p
 		LEASE_COUNT(s, KERNEL_COUNT_LAPSED);
 		return;
 	}
-	until = generation << KERNEL_TIME_BITS |
-		((lease_time(p->token) + p->lease_us) & KERNEL_TIME_MASK);
+	from = p->age_us < now - from ? from + p->age_us : now; /* rule K22 */
+	until = generation << KERNEL_TIME_BITS | ((from + p->lease_us) & KERNEL_TIME_MASK);
 	if (lease_generation(LEASE_READ(peer->grant)) != generation ||
 	    LEASE_READ(peer->grant) < until)
 		LEASE_WRITE(peer->grant, until);

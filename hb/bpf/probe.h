@@ -10,6 +10,9 @@
 
 #include "hb/bpf/filter.h"
 #include "hb/bpf/siphash.h"
+#ifndef HF_BPF_SHIM
+#include "hb/bpf/alarm.h"
+#endif
 
 #define PROBE_UDP_BYTES	 (PACKET_UDP_BYTES + KERNEL_PROBE_BYTES)
 #define PROBE_HOPS	 64
@@ -219,6 +222,7 @@ PACKET_INLINE void probe_decode(const struct probe_wire *w, struct kernel_probe 
 	p->to_incarnation = PACKET_BE64(w->to_incarnation);
 	p->token = PACKET_BE64(w->token);
 	p->lease_us = PACKET_BE64(w->lease_us);
+	p->age_us = PACKET_BE64(w->age_us);
 }
 
 /* What an answer does not repeat. */
@@ -315,6 +319,8 @@ PACKET_INLINE int probe_answer(struct __sk_buff *skb, struct kernel_state *s,
 		return probe_refuse(s, KERNEL_COUNT_FORMAT);
 	if (!probe_lease(s, &p, !probe_socket(skb, h)))
 		return TC_ACT_SHOT; /* counted there */
+	if (b->wire.progress && p.flags & KERNEL_FLAG_GRANT)
+		alarm_set(b->wire.from, PACKET_BE64(b->wire.progress));
 	sum = bpf_csum_diff((__be32 *)b, sizeof(*b), NULL, 0, 0);
 	probe_encode(&p, &b->wire);
 	if (!probe_hash(b, key, &b->wire.mac))

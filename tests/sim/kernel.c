@@ -69,6 +69,7 @@ void kernel_take_over(struct world *w, struct node *n)
 
 void kernel_agent_gone(struct node *n)
 {
+	memset(n->kernel.paced, 0, sizeof(n->kernel.paced));
 	memset(n->kernel.path, 0, sizeof(n->kernel.path));
 }
 
@@ -111,6 +112,11 @@ void kernel_sent(struct world *w, struct node *n, uint64_t sequence)
 	s->incarnation = self.incarnation;
 }
 
+void kernel_beat(struct world *w, struct node *n)
+{
+	n->kernel.map.progress_at = now_of(w, n);
+}
+
 void kernel_lease(struct world *w, struct node *n, const struct core_action *a)
 {
 	uint64_t before = kernel_until(n), now = now_of(w, n);
@@ -149,7 +155,8 @@ bool kernel_due(const struct world *w, const struct node *n)
 	const struct kernel_state *s = &n->kernel.map;
 
 	return n->kernel.works && lease_time(s->word) &&
-	       (lease_time(s->word) <= now_of(w, n) || lease_refused(s, lease_generation(s->word)));
+	       (core_paced_by(n->core) || lease_time(s->word) <= now_of(w, n) ||
+		lease_refused(s, lease_generation(s->word)));
 }
 
 void kernel_read(const struct world *w, const struct node *n, struct core_event *ret)
@@ -162,6 +169,9 @@ void kernel_read(const struct world *w, const struct node *n, struct core_event 
 	ret->kernel.lease = (generation - n->kernel.base) & LEASE_GENERATION_MASK;
 	for (uint32_t i = 0; i < n->config.n_nodes; i++)
 		ret->kernel.until[i] = (ha_time){lease_granted_until(s, i)};
+	for (uint32_t i = 0; i < LULL_NODES_MAX; i++)
+		ret->kernel.paced[i].us =
+			node_mask_has(core_paced_by(n->core), i) ? n->kernel.paced[i] : 0;
 	if (lease_refused(s, generation)) {
 		ret->kernel.refused_epoch = s->refused_epoch;
 		ret->kernel.refused_by = (uint8_t)s->refused_by;
@@ -241,6 +251,27 @@ static bool is_refusal(const struct node *n, const struct kernel_probe *p)
 	       n->kernel.map.installed && p->installed > n->kernel.map.installed;
 }
 
+static void set_alarm(struct world *w, struct node *n, const struct kernel_probe *p)
+{
+	uint64_t now = now_of(w, n);
+
+	n->kernel.paced[p->from] = now;
+	world_push(w, node_true(n, now + p->progress),
+		   (struct happening_entry){
+			   .type = HAPPENS_ALARM, .node = n->id, .from = p->from, .b = now});
+}
+
+/* An agent that is stalled finds the bell when it goes on. */
+void kernel_alarm(struct world *w, struct node *n, uint8_t pacer, uint64_t set_at)
+{
+	if (!n->core || n->kernel.paced[pacer] != set_at || !core_sleeps(n->core))
+		return;
+	trace(w, n->id, "kernel  rings: no probe of n%u", pacer);
+	w->counts.alarms++;
+	n->kernel.rings = true;
+	node_set_timer(w, n);
+}
+
 static void take_probe(struct world *w, struct node *n, const struct kernel_probe *p)
 {
 	struct kernel_state *s = &n->kernel.map;
@@ -251,6 +282,8 @@ static void take_probe(struct world *w, struct node *n, const struct kernel_prob
 	w->counts.probes++;
 	if (!lease_answer(s, &answer, !n->core, now_of(w, n)))
 		return;
+	if (p->progress && answer.flags & KERNEL_FLAG_GRANT && n->core)
+		set_alarm(w, n, p);
 	if (is_refusal(n, p))
 		n->just_woke = false;
 	if (!leased && kernel_leased(w, n)) /* only the agent begins one (K2, V6) */

@@ -32,6 +32,8 @@ struct sim_kernel {
 	uint64_t base;		   /* generation of the present agent's lease number 0 */
 	struct kernel_probe *late; /* probes that reached a paused machine */
 	size_t n_late;
+	bool rings;
+	uint64_t paced[NODES_MAX]; /* what hb/bpf/alarm.h notes; of the present agent */
 	struct probe_path path[NODES_MAX][SIM_LINKS_MAX];
 };
 
@@ -42,6 +44,7 @@ void kernel_take_over(struct world *w, struct node *n);
 void kernel_regrouped(struct node *n);
 /* The agent's glue: what agent/step.c does with the map. */
 void kernel_sent(struct world *w, struct node *n, uint64_t sequence);
+void kernel_beat(struct world *w, struct node *n);
 void kernel_lease(struct world *w, struct node *n, const struct core_action *action);
 void kernel_delegate(struct world *w, struct node *n, struct core_event *ret);
 /* Whether the core is to be told what the kernel was granted, before it takes in anything else. */
@@ -49,6 +52,8 @@ bool kernel_due(const struct world *w, const struct node *n);
 void kernel_read(const struct world *w, const struct node *n, struct core_event *ret);
 /* A probe or an answer reaches the machine. */
 void kernel_receive(struct world *w, struct node *n, const struct kernel_probe *p);
+/* The timer that a probe of `pacer` has set at the local time `set_at` runs out. */
+void kernel_alarm(struct world *w, struct node *n, uint8_t pacer, uint64_t set_at);
 void kernel_wake(struct world *w, struct node *n);	   /* a paused machine goes on */
 void kernel_read_answers(struct world *w, struct node *n); /* a stalled agent does */
 void kernel_agent_gone(struct node *n);

@@ -30,6 +30,7 @@ static const char usage[] =
 	"  --everywhere     programs run on all nodes, and are promoted where their group is\n"
 	"  --isolated       the kernel ends what programs do with the lease; no watchdog does\n"
 	"  --reach          the links of clients come and go, and some stay away\n"
+	"  --lull           agents sleep while nothing happens; also with other options\n"
 	"  --regroup        votes, nodes and takeover change all the time\n"
 	"  --cuts           only sets of cuts between nodes that are well; 1 to 378: all of three\n"
 	"  --two            two nodes with an arbiter; 1 to 448: all sets of cuts\n"
@@ -108,6 +109,7 @@ enum {
 	OPTION_ISOLATED,
 	OPTION_EVERYWHERE,
 	OPTION_REACH,
+	OPTION_LULL,
 	OPTION_REGROUP,
 	OPTION_CUTS,
 	OPTION_TWO,
@@ -138,6 +140,7 @@ static const struct option long_options[] = {
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
 	{"everywhere", no_argument, NULL, OPTION_EVERYWHERE},
 	{"reach", no_argument, NULL, OPTION_REACH},
+	{"lull", no_argument, NULL, OPTION_LULL},
 	{"regroup", no_argument, NULL, OPTION_REGROUP},
 	{"cuts", no_argument, NULL, OPTION_CUTS},
 	{"two", no_argument, NULL, OPTION_TWO},
@@ -162,6 +165,7 @@ static bool *flag_of(struct options *o, int option)
 	       : option == OPTION_EVERYWHERE ? &o->schedule.everywhere
 	       : option == OPTION_ISOLATED   ? &o->schedule.isolated
 	       : option == OPTION_REACH	     ? &o->schedule.reach
+	       : option == OPTION_LULL	     ? &o->schedule.lull
 	       : option == OPTION_REGROUP    ? &o->schedule.regroups
 					     : NULL;
 }
@@ -329,6 +333,7 @@ static void add(struct counts *sum, const struct counts *c)
 	sum->probes += c->probes;
 	sum->answers += c->answers;
 	sum->splits += c->splits;
+	sum->alarms += c->alarms;
 	sum->stalls += c->stalls;
 	sum->fence_orders += c->fence_orders;
 	sum->fenced += c->fenced;
@@ -369,7 +374,8 @@ static void report(const struct options *o, const struct counts *c, unsigned int
 		       "\n  %llu orders to switch a node off, %llu confirmed, %llu ended, %llu by "
 		       "a person, %llu views of half\n  of the votes, %llu halves cut apart in "
 		       "peace, %llu killed agents whose successor went on,\n  %llu disks "
-		       "replaced, %llu nodes without power switched on\n",
+		       "replaced, %llu nodes without power switched on, "
+		       "%llu sleepers woken by their kernels\n",
 		       (unsigned long long)c->steps, (unsigned long long)c->datagrams,
 		       (unsigned long long)c->views, (unsigned long long)c->starts,
 		       (unsigned long long)c->stops, (unsigned long long)c->urgent_stops,
@@ -383,7 +389,8 @@ static void report(const struct options *o, const struct counts *c, unsigned int
 		       (unsigned long long)c->fenced, (unsigned long long)c->fence_cancels,
 		       (unsigned long long)c->confirms, (unsigned long long)c->halves,
 		       (unsigned long long)c->duels, (unsigned long long)c->resumed,
-		       (unsigned long long)c->replaced, (unsigned long long)c->roused);
+		       (unsigned long long)c->replaced, (unsigned long long)c->roused,
+		       (unsigned long long)c->alarms);
 	if (o->schedule.two)
 		printf("  two nodes answered on one segment for %.3f ms at most\n",
 		       (double)c->longest_double / 1e3);

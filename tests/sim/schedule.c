@@ -414,6 +414,8 @@ void schedule_make(const struct schedule_options *options, struct schedule *ret)
 
 	if (options->cuts) {
 		schedule_make_cuts(options, ret);
+		if (options->lull)
+			lull_draw(ret);
 		return;
 	}
 	if (options->two) {
@@ -464,6 +466,8 @@ void schedule_make(const struct schedule_options *options, struct schedule *ret)
 	if (options->volumes)
 		volume_draw(ret);
 	ret->watchdog &= !options->isolated;
+	if (options->lull)
+		lull_draw(ret);
 	if (options->everywhere)
 		instances_draw(ret);
 	for (size_t i = 0; i < ret->n_faults; i++) {

@@ -210,6 +210,7 @@ struct schedule_options {
 	bool isolated;	   /* the kernel ends what programs do with the lease, no watchdog */
 	bool everywhere;   /* programs run on all nodes, and are promoted on one: instance.c */
 	bool reach;	   /* links of clients come and go: reach.c */
+	bool lull;	   /* agents sleep while nothing happens: stall.c */
 	bool regroups;	   /* votes and nodes change: regroup.c */
 	bool fence;	   /* only clusters with devices, and what these are about */
 	bool volumes;	   /* replicated volumes: volume_draw.c */
@@ -220,6 +221,7 @@ void rules_draw(struct schedule *s);
 void operate_draw(struct schedule *s);
 /* stall.c: the kernel path, and what is done to it. */
 void stall_draw(struct schedule *s, bool only);
+void lull_draw(struct schedule *s);
 /* reach.c: links of clients. */
 void reach_draw(struct schedule *s);
 void instances_draw(struct schedule *s);

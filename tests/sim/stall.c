@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define STALL_STREAM 5
+#define LULL_STREAM  31
 #define STEPS_MAX    8
 
 enum actor { A, B, C, COORDINATOR, OWNER, ACTORS };
@@ -212,4 +213,17 @@ void stall_draw(struct schedule *s, bool only)
 	}
 	if (s->config.n_nodes < 8 && (only || (s->theme != THEME_CALM && rng_chance(&rng, 250))))
 		draw_pattern(s, &rng);
+}
+
+/* Mostly on a network on which they do have lulls. */
+void lull_draw(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, LULL_STREAM);
+	struct core_config *c = &s->config;
+
+	c->lull_us = c->timeout_us * rng_range(&rng, 1000, 4000) / 1000;
+	if (rng_chance(&rng, 800))
+		s->delay_jitter_us = s->delay_jitter_us > c->interval_us / 100
+					     ? c->interval_us / 100
+					     : s->delay_jitter_us;
 }

@@ -117,6 +117,8 @@ static void carry_out(struct world *w, struct node *n, const struct core_action 
 		break;
 	case CORE_ACTION_PROBE:
 		probe_send(w, n);
+		if (a->send.beat)
+			kernel_beat(w, n);
 		break;
 	case CORE_ACTION_PERSIST:
 		persist(w, n);
@@ -194,6 +196,8 @@ void node_set_timer(struct world *w, struct node *n)
 {
 	uint64_t at = node_true(n, core_deadline(n->core).us);
 
+	if (n->kernel.rings && core_sleeps(n->core))
+		at = w->now;
 	if (at != NEVER)
 		at += rng_below(&n->rng, w->s->step_jitter_us + 1);
 	n->timer = at < w->now ? w->now : at;
@@ -332,6 +336,7 @@ void node_step(struct world *w, struct node *n, const struct core_event *event)
 {
 	struct core_event kernel;
 
+	n->kernel.rings = false;
 	if (kernel_due(w, n)) {
 		kernel_read(w, n, &kernel);
 		step(w, n, &kernel);

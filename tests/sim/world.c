@@ -253,6 +253,9 @@ static void happen(struct world *w, const struct happening_entry *e)
 		kernel_receive(w, n, e->probe);
 		free(e->probe);
 		break;
+	case HAPPENS_ALARM:
+		kernel_alarm(w, n, e->from, e->b);
+		break;
 	case HAPPENS_OPERATION_DONE:
 		service_done(w, n, e->a, e->b);
 		break;

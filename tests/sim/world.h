@@ -63,6 +63,7 @@ enum happening {
 	HAPPENS_ROUND,	  /* a step of a round on the quorum disk; b = number of the round */
 	HAPPENS_COPY,	  /* a = volume, b = number, link = what (volume.c) */
 	HAPPENS_SITE,	  /* between two clusters (sites.c) */
+	HAPPENS_ALARM,	  /* of a kernel, for pacer `from`, as it was set at b */
 	HAPPENS_LOOK,	  /* at the cluster as a whole: recovery, answers that are due */
 };
 
@@ -249,7 +250,7 @@ struct counts {
 	uint64_t views, starts, stops, failovers, urgent_stops, refusals, restarts, commands,
 		accepted, resets, conflicts, quarantines, overlaps, probes, answers, splits, stalls,
 		fence_orders, fenced, fence_cancels, roused, confirms, halves, duels, resumed,
-		replaced;
+		replaced, alarms;
 	uint64_t longest_double; /* us in which two nodes answered on one segment (two.c) */
 	double worst_recovery;	 /* as a share of the bound */
 	uint64_t worst_seed;

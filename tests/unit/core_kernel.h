@@ -7,6 +7,7 @@
  * what the agent does to the map. hb/bpf/lease.h and writer.h decide, as in the real one.
  */
 #include <linux/types.h>
+#include <string.h>
 
 #include "hb/bpf/writer.h"
 #include "include/core.h"
@@ -32,6 +33,9 @@ struct kernels {
 	bool lose[NODES_MAX][NODES_MAX]; /* probes and answers */
 	bool lose_probes[NODES_MAX][NODES_MAX];
 	unsigned int answers, grants;
+	/* hb/bpf/alarm.h: by node and pacer, when the timer was set and when it runs out */
+	ha_time paced[NODES_MAX][LULL_NODES_MAX], rings[NODES_MAX][LULL_NODES_MAX];
+	bool no_timers[NODES_MAX];
 };
 
 /* Rule K10. */
@@ -86,9 +90,14 @@ static inline void kernel_ask(struct kernels *k, uint8_t from, uint8_t to, const
 static inline void kernel_probed(struct kernels *k, struct note *n, uint64_t delay_us)
 {
 	struct note back = {.at = ha_time_add(n->at, delay_us), .from = n->to, .to = n->from};
+	uint64_t alarm_us = k->no_timers[n->to] ? 0 : n->probe.progress;
 
 	if (k->off[n->to] || !lease_answer(&k->node[n->to], &n->probe, k->gone[n->to], n->at.us))
 		return;
+	if (alarm_us && n->probe.flags & KERNEL_FLAG_GRANT) {
+		k->paced[n->to][n->from] = n->at;
+		k->rings[n->to][n->from] = ha_time_add(n->at, alarm_us);
+	}
 	back.probe = n->probe;
 	k->answers++;
 	kernel_send(k, &back);
@@ -102,6 +111,7 @@ static inline struct core_event kernel_read(const struct kernels *k, uint8_t i)
 
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		e.kernel.until[n].us = lease_granted_until(s, n);
+	memcpy(e.kernel.paced, k->paced[i], sizeof e.kernel.paced);
 	if (lease_refused(s, lease_generation(s->word))) {
 		e.kernel.refused_epoch = s->refused_epoch;
 		e.kernel.refused_by = (uint8_t)s->refused_by;

@@ -503,13 +503,13 @@ static inline uint64_t life_of(const struct world *w, uint8_t i)
 	return info.incarnation;
 }
 
-static inline void send_out(struct world *w, uint8_t i, bool vector)
+static inline void send_out(struct world *w, uint8_t i, const struct core_action *a)
 {
-	if (vector) {
+	if (a->type == CORE_ACTION_SEND) {
 		w->sent[i]++;
 		post(w, i);
 	}
-	if (vector && w->kernels) {
+	if ((a->type == CORE_ACTION_SEND || a->send.beat) && w->kernels) {
 		w->kernels->node[i].progress++;
 		w->kernels->node[i].progress_at = w->now.us;
 	}
@@ -521,7 +521,7 @@ static inline void carry_out(struct world *w, uint8_t i, const struct core_actio
 	switch ((unsigned int)a->type) {
 	case CORE_ACTION_SEND:
 	case CORE_ACTION_PROBE:
-		send_out(w, i, a->type == CORE_ACTION_SEND);
+		send_out(w, i, a);
 		break;
 	case CORE_ACTION_PERSIST:
 		core_durable(w->core[i], &w->next[i]);
@@ -631,7 +631,7 @@ static inline void step(struct world *w, uint8_t i, const struct core_event *eve
 
 	core_self_info(w->core[i], w->now, &self);
 	if (w->kernels && event->type != CORE_EVENT_KERNEL && self.lease_until.us &&
-	    ha_time_reached(self.lease_until, w->now)) {
+	    (ha_time_reached(self.lease_until, w->now) || core_paced_by(w->core[i]))) {
 		struct core_event e = kernel_read(w->kernels, i); /* rule K7 */
 
 		step(w, i, &e);
@@ -697,6 +697,17 @@ static inline void deliver_note(struct world *w, unsigned int k)
 	}
 }
 
+/* By its core, or by the bell of its kernel (rule K21). */
+static inline ha_time due_at(const struct world *w, uint8_t i)
+{
+	ha_time at = core_deadline(w->core[i]);
+	unsigned int n;
+
+	node_mask_for_each (n, core_sleeps(w->core[i]) ? core_paced_by(w->core[i]) : 0)
+		at = ha_time_min(at, w->kernels->rings[i][n]);
+	return at;
+}
+
 /* Advances to `until`, or until `done` says so: true then. */
 static inline bool run_until(struct world *w, uint64_t us, bool (*done)(const struct world *))
 {
@@ -710,8 +721,8 @@ static inline bool run_until(struct world *w, uint64_t us, bool (*done)(const st
 			return true;
 		for (uint8_t i = 0; i < w->n; i++)
 			if (w->core[i] && !w->dead[i] && !w->frozen[i] &&
-			    ha_time_before(core_deadline(w->core[i]), next)) {
-				next = core_deadline(w->core[i]);
+			    ha_time_before(due_at(w, i), next)) {
+				next = due_at(w, i);
 				tick = i;
 			}
 		for (unsigned int k = 0; k < w->n_queue; k++)

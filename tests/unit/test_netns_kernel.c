@@ -50,6 +50,34 @@ static void test_age(void **state)
 	assert_int_equal(kw_count(k, KERNEL_COUNT_UNVERIFIED), 1);
 }
 
+/* Rule K21. Only a probe that is granted to sets it, and who is woken finds it late. */
+static void test_alarm(void **state)
+{
+	struct kernel_world *k = *state;
+	struct pollfd bell = {.fd = hb_kernel_bell_fd(k->kernel), .events = POLLIN};
+	struct delegation delegation = {.lease_us = USEC_PER_SEC};
+	struct probe probe = kw_probe(k);
+	ha_time granted_at[NODES_MAX], before, paced;
+
+	assert_true(bell.fd >= 0);
+	probe.alarm_us = 20 * USEC_PER_MSEC;
+	probe.lease_epoch = 1;
+	assert_false(kw_ask(k, 1, 0, &probe).grant);
+	assert_int_equal(hb_kernel_paced(k->kernel, 1).us, 0);
+	delegation.incarnation[1] = probe.incarnation;
+	hb_kernel_delegate(k->kernel, &delegation, granted_at);
+	probe.stamp = kw_probe(k).stamp;
+	before = clock_boot();
+	assert_true(kw_ask(k, 1, 0, &probe).grant);
+	paced = hb_kernel_paced(k->kernel, 1);
+	assert_in_range(paced.us, before.us, clock_boot().us);
+	assert_int_equal(hb_kernel_paced(k->kernel, 2).us, 0);
+	assert_int_equal(poll(&bell, 1, PATIENCE_MS), 1);
+	assert_true(ha_time_since(clock_boot(), paced) >= probe.alarm_us);
+	hb_kernel_bell_heard(k->kernel);
+	assert_int_equal(poll(&bell, 1, 0), 0);
+}
+
 static void test_rotation(void **state)
 {
 	struct kernel_world *k = *state;
@@ -565,21 +593,10 @@ int main(void)
 #define T(f) cmocka_unit_test_setup_teardown(f, kw_setup, kw_teardown)
 #define B(f) cmocka_unit_test_setup_teardown(f, kw_setup_bare, kw_teardown)
 	const struct CMUnitTest tests[] = {
-		T(test_answer),
-		T(test_age),
-		T(test_rotation),
-		T(test_refused),
-		T(test_spoofed),
-		T(test_not_ours),
-		T(test_replayed),
-		T(test_reflected),
-		T(test_flood),
-		B(test_bridge),
-		B(test_bridge_with_address),
-		B(test_macvlan),
-		B(test_vlan),
-		B(test_bond),
-		T(test_tagged),
+		T(test_answer),	   T(test_age),	    T(test_alarm),    T(test_rotation),
+		T(test_refused),   T(test_spoofed), T(test_not_ours), T(test_replayed),
+		T(test_reflected), T(test_flood),   B(test_bridge),   B(test_bridge_with_address),
+		B(test_macvlan),   B(test_vlan),    B(test_bond),     T(test_tagged),
 		B(test_tun),
 	};
 

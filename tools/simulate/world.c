@@ -504,6 +504,7 @@ static int start(struct world *w, const struct core_seed *seed)
 		if (!node_mask_has(seed->up, n))
 			continue;
 		config_to_core(w->config, n, core);
+		core->lull_us = 0;
 		core->n_volumes = 0; /* which copies are complete is not known here */
 		r = core_new_seeded(core, seed, w->now, &w->nodes[n].core);
 	}

@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_HB_BPF_ALARM_LAYOUT_H
+#define HF_HB_BPF_ALARM_LAYOUT_H
+
+#include <linux/bpf.h>
+
+/* Elements of the map "hf_alarms". Not in struct kernel_state: what is mapped may hold no timer. */
+struct kernel_alarm {
+	struct bpf_timer timer;
+	__u64 set_at; /* us; 0: never */
+};
+
+#endif
