@@ -408,14 +408,12 @@ static void draw_absent(struct schedule *s, struct rng *rng)
 		s->absent = node_bit(node);
 }
 
-void schedule_make(const struct schedule_options *options, struct schedule *ret)
+static void make(const struct schedule_options *options, struct schedule *ret)
 {
 	struct rng rng = rng_make(options->seed, 1);
 
 	if (options->cuts) {
 		schedule_make_cuts(options, ret);
-		if (options->lull)
-			lull_draw(ret);
 		return;
 	}
 	if (options->two) {
@@ -466,8 +464,6 @@ void schedule_make(const struct schedule_options *options, struct schedule *ret)
 	if (options->volumes)
 		volume_draw(ret);
 	ret->watchdog &= !options->isolated;
-	if (options->lull)
-		lull_draw(ret);
 	if (options->everywhere)
 		instances_draw(ret);
 	for (size_t i = 0; i < ret->n_faults; i++) {
@@ -483,6 +479,13 @@ void schedule_make(const struct schedule_options *options, struct schedule *ret)
 	ret->shrinks = ret->shrinks && !ret->absent;
 	if (options->until_us && options->until_us < ret->faults_end_us)
 		ret->faults_end_us = options->until_us;
+}
+
+void schedule_make(const struct schedule_options *options, struct schedule *ret)
+{
+	make(options, ret);
+	if (options->lull)
+		lull_draw(ret);
 }
 
 void schedule_make_flaps(uint64_t flaps, struct schedule *ret)

@@ -236,6 +236,8 @@ static void happen_beside(struct world *w, struct node *n, const struct happenin
 		quorum_step(w, n, e->b);
 	else if (e->type == HAPPENS_SITE)
 		sites_happen(w, e);
+	else if (e->type == HAPPENS_ALARM)
+		kernel_alarm(w, n, e->from, e->b);
 	else
 		volume_happen(w, e);
 }
@@ -252,9 +254,6 @@ static void happen(struct world *w, const struct happening_entry *e)
 	case HAPPENS_PROBE:
 		kernel_receive(w, n, e->probe);
 		free(e->probe);
-		break;
-	case HAPPENS_ALARM:
-		kernel_alarm(w, n, e->from, e->b);
 		break;
 	case HAPPENS_OPERATION_DONE:
 		service_done(w, n, e->a, e->b);
@@ -305,6 +304,7 @@ static void happen(struct world *w, const struct happening_entry *e)
 	case HAPPENS_ROUND:
 	case HAPPENS_COPY:
 	case HAPPENS_SITE:
+	case HAPPENS_ALARM:
 		happen_beside(w, n, e);
 		break;
 	case HAPPENS_LOOK:
