@@ -85,6 +85,7 @@ static inline void net_vector(struct net *net, uint8_t node, uint64_t sequence)
 	net->v.head.sequence = sequence;
 	net->v.head.stamp = (ha_time){sequence * 1000};
 	net->v.head.peer[0].incarnation = NET_INC;
+	net->v.head.peer[node].paths = 0; /* it offers no lull */
 }
 
 static inline int net_setup_config(void **state, const struct hb_lan_config *config)

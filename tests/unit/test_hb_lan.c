@@ -472,6 +472,25 @@ static void test_lost_and_late(void **state)
 	assert_int_equal(net_stats(net, 1, 0).received, 26);
 }
 
+/* Rule K20: after the offer of a lull no vector is late. */
+static void test_lull_is_not_late(void **state)
+{
+	struct net *net = *state;
+	ha_time now = {USEC_PER_SEC * 1000};
+	struct datagram part;
+
+	for (unsigned int i = 1; i <= 4; i++) {
+		net_vector(net, 1, i);
+		net->v.head.peer[1].paths = i < 3;
+		assert_int_equal(net_encode(net, &NET_LIMITS, &part), 1);
+		net_put(net, 1, 0, part.data, part.n);
+		net_wait(net->lan);
+		now = ha_time_add(now, 250000);
+		assert_int_equal(net_receive_at(net->lan, now).fresh[1], 1);
+		assert_int_equal(net_stats(net, 1, 0).late, i == 4);
+	}
+}
+
 /* Another configuration: what is late by it. */
 static void test_reconfigured(void **state)
 {
@@ -821,6 +840,7 @@ int main(void)
 		T(test_second_life),
 		T(test_flood),
 		T(test_lost_and_late),
+		T(test_lull_is_not_late),
 		T(test_reconfigured),
 		T(test_blobs),
 		T(test_answers),
