@@ -450,6 +450,8 @@ ha_time lull_deadline(const struct core *c);
 void kernel_advance(struct core *c, uint64_t add_us);
 void kernel_answer(struct core *c, const struct core_event *event);
 void kernel_judge_links(struct core *c, uint8_t node);
+/* Rule D9: the newest probe that was answered has waited in a queue, on every link. */
+bool kernel_queued(const struct core *c, unsigned int node);
 /* Rule K11: its agent does not run, and it is not to count as failed yet. */
 bool kernel_stalled(const struct core *c, unsigned int node);
 /* How much longer that may last, if nothing is heard. */

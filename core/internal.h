@@ -41,6 +41,8 @@ struct peer_kernel {
 	uint64_t age_us;   /* of its agent's last vector, counted on since the answer */
 	uint64_t awake_us; /* since the first answer that said so, if it is not idle */
 	uint64_t rtt_us;
+	ha_time asked;	      /* when the last probe was sent */
+	ha_time queued_until; /* so long its last answer tells of a queue (rule D9) */
 	/* what a probe grants to, and when that was received (K6) */
 	uint64_t token, lease_epoch;
 	ha_time received;

@@ -3,6 +3,7 @@
 #include "core/internal.h"
 
 #define PROBE_BEATS_MIN 6 /* to a timeout; of fewer each one may be needed */
+#define QUEUED_BEATS	2
 
 void kernel_advance(struct core *c, uint64_t add_us)
 {
@@ -61,6 +62,19 @@ static void note_dark(struct core *c, struct peer *p, const struct probe_answer 
 	todo(c, TODO_PLACE | TODO_AGAIN);
 }
 
+bool kernel_queued(const struct core *c, unsigned int node)
+{
+	return ha_time_before(c->now, c->peers[node].kernel.queued_until);
+}
+
+static bool is_first_answer(const struct core *c, const struct peer_kernel *k, ha_time stamp)
+{
+	for (uint8_t i = 0; i < c->cfg.n_links; i++)
+		if (ha_time_reached(stamp, k->link_stamp[i]))
+			return false;
+	return true;
+}
+
 void kernel_answer(struct core *c, const struct core_event *event)
 {
 	const struct probe_answer *a = &event->probe.answer;
@@ -77,8 +91,12 @@ void kernel_answer(struct core *c, const struct core_event *event)
 	if (a->incarnation != own(c)->incarnation || !c->ready || !p->verified ||
 	    !ha_time_reached(a->stamp, c->now) || !ha_time_before(k->link_stamp[link], a->stamp))
 		return;
-	k->link_stamp[link] = a->stamp;
 	silence_us = silence_since(c, a->stamp);
+	if (is_first_answer(c, k, a->stamp))
+		k->queued_until = silence_us > QUEUED_BEATS * c->cfg.interval_us
+					  ? ha_time_add(c->now, c->cfg.timeout_us)
+					  : HA_TIME_ZERO;
+	k->link_stamp[link] = a->stamp;
 	if (!kernel_silence_left(c, a->from, silence_us))
 		return;
 	k->rtt_us = ha_time_since(c->now, a->stamp);
@@ -182,17 +200,21 @@ static bool grants(const struct core *c, uint8_t node)
 
 /*
  * The kernel of a member whose beats come needs no grants, and is asked only now and then: often
- * enough for its links and for a token that is young (K6). One that is late is asked each time.
+ * enough for its links and for a token that is young (K6). One that is late is asked each time,
+ * unless that would make a queue longer (D9).
  */
 bool core_probe_is_due(const struct core *c, uint8_t node)
 {
 	const struct peer *p = &c->peers[node];
 	uint64_t interval = c->cfg.interval_us, beats = c->cfg.timeout_us / interval;
+	uint64_t rarely_us = beats / 3 * interval - interval / 2;
 
-	return beats < PROBE_BEATS_MIN || !p->heard || p->stalled || lull_asks(c, node) ||
-	       !node_mask_has(own(c)->installed.members, node) ||
-	       p->silence_us > interval + interval / 4 ||
-	       p->kernel.silence_us + interval / 2 >= beats / 3 * interval;
+	if (beats < PROBE_BEATS_MIN || p->stalled || lull_asks(c, node))
+		return true;
+	if (kernel_queued(c, node))
+		return ha_time_since(c->now, p->kernel.asked) >= rarely_us;
+	return !p->heard || !node_mask_has(own(c)->installed.members, node) ||
+	       p->silence_us > interval + interval / 4 || p->kernel.silence_us >= rarely_us;
 }
 
 void core_probe(struct core *c, uint8_t node, ha_time now, struct probe *ret)
@@ -205,6 +227,7 @@ void core_probe(struct core *c, uint8_t node, ha_time now, struct probe *ret)
 		.lease_epoch = own(c)->lease_epoch,
 		.to_incarnation = p->echo_incarnation,
 	};
+	p->kernel.asked = c->now;
 	/* a newer view without it ends its lease; not by the word of another cluster (K5, D4) */
 	if (own(c)->installed.epoch && regroup_counts(c, node)) {
 		ret->installed = own(c)->installed.epoch;

@@ -10,11 +10,26 @@
 #define ASK_GAP_MIN  (5 * USEC_PER_MSEC)
 #define BEATS_MANY   5 /* to a timeout; of fewer each one is sent in its own time */
 
+/* Rule D9: something of ours waits in a queue, and nobody is heard without one. */
+static bool is_congested(const struct core *c)
+{
+	bool queued = false;
+
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
+		if (!is_self(c, n) && c->peers[n].heard && !kernel_queued(c, n))
+			return false;
+		queued |= kernel_queued(c, n);
+	}
+	return queued;
+}
+
 /* Changes are not sent closer together than this: a storm of them must not become one of ours. */
 static uint64_t min_gap_us(const struct core *c)
 {
 	uint64_t gap = c->cfg.interval_us / 10;
 
+	if (is_congested(c))
+		return c->cfg.interval_us;
 	return gap > USEC_PER_MSEC ? USEC_PER_MSEC : gap;
 }
 
@@ -148,7 +163,8 @@ static ha_time again_at(const struct core *c, bool *ret_stalled)
 	*ret_stalled = true;
 	node_mask_for_each (n, own(c)->installed.members & ~node_bit(c->self)) {
 		const struct peer *p = &c->peers[n];
-		uint64_t us = !p->heard ? UINT64_MAX : p->stalled ? 0 : beat_left(c, p);
+		bool waits = !p->heard || kernel_queued(c, n);
+		uint64_t us = waits ? UINT64_MAX : p->stalled ? 0 : beat_left(c, p);
 
 		*ret_stalled &= p->stalled || us > 0;
 		left = us < left ? us : left;

@@ -99,6 +99,8 @@ struct world {
 	bool alone[N_MAX], by_force[N_MAX]; /* how the volume was last to be promoted */
 	struct datagram *queue[QUEUE];
 	unsigned int n_queue;
+	uint64_t datagram_us; /* all share a line, which each takes for so long */
+	ha_time line_free;
 	size_t most_actions;		  /* of one step */
 	bool disk_slow[N_MAX];		  /* a write is not answered before disk_done() */
 	uint64_t unwritten[N_MAX];	  /* its generation; 0: none */
@@ -165,6 +167,13 @@ static inline void pool_give(struct pool *pool, void *block)
 		free(block);
 }
 
+/* Of what is sent now, and takes the line for so many datagrams. */
+static inline ha_time arrival(struct world *w, unsigned int count)
+{
+	w->line_free = ha_time_add(ha_time_max(w->now, w->line_free), count * w->datagram_us);
+	return ha_time_add(w->line_free, DELAY_US);
+}
+
 static inline void post(struct world *w, uint8_t from)
 {
 	const struct vector *v = core_vector(w->core[from], w->now);
@@ -176,7 +185,7 @@ static inline void post(struct world *w, uint8_t from)
 		if (to == from || w->cut[from][to] || w->lose[from][to])
 			continue;
 		struct datagram *d = pool_take(&datagrams, sizeof *d);
-		d->at = ha_time_add(w->now, DELAY_US);
+		d->at = arrival(w, 1);
 		d->from = from;
 		d->to = to;
 		d->vector = *v;
@@ -224,7 +233,7 @@ static inline void ask(struct world *w, uint8_t from)
 			continue;
 		core_probe(w->core[from], to, w->now, &p);
 		if (!w->cut[from][to])
-			kernel_ask(w->kernels, from, to, &p, ha_time_add(w->now, DELAY_US));
+			kernel_ask(w->kernels, from, to, &p, arrival(w, 2)); /* and its answer */
 	}
 }
 

@@ -5,11 +5,11 @@
 #define BURST  (175 * MS)
 #define PHASES 17 /* of a beat, in which the burst begins */
 
-static struct world *usual_world(void)
+static struct world *world_at(uint64_t interval_us)
 {
 	struct world *w = world_new(3, 0);
 
-	w->config.interval_us = 50 * MS;
+	w->config.interval_us = interval_us;
 	w->config.timeout_us = 250 * MS;
 	w->config.lease_us = 300 * MS;
 	w->config.lease_margin_us = 15 * MS;
@@ -22,6 +22,11 @@ static struct world *usual_world(void)
 	run_until(w, USEC_PER_SEC, NULL);
 	memset(w->seen, 0, sizeof w->seen);
 	return w;
+}
+
+static struct world *usual_world(void)
+{
+	return world_at(50 * MS);
 }
 
 /* Of `nodes`, as bits, nothing is heard, and they hear nothing. */
@@ -100,12 +105,33 @@ static void test_members_beat_after_the_coordinator(void **state)
 	world_free(w);
 }
 
+/* Rule D9. Heartbeats take half of what the line carries, and for a moment it stands still. */
+static void test_a_queue_drains(void **state)
+{
+	(void)state;
+	for (uint64_t us = 40 * MS; us <= 1000 * MS; us += 40 * MS) {
+		struct world *w = world_at(25 * MS);
+
+		w->datagram_us = 1250;
+		holds_for(w, 0, USEC_PER_SEC);
+		w->line_free = ha_time_add(w->now, us);
+		run_until(w, 10 * USEC_PER_SEC, NULL);
+		assert_in_range(ha_time_since(w->line_free, w->now), 0, 25 * MS);
+		memset(w->seen, 0, sizeof w->seen);
+		run_until(w, USEC_PER_SEC, NULL);
+		assert_true(leased(w, 0) && leased(w, 1) && leased(w, 2));
+		assert_int_equal(w->seen[EVENT_LEASE_EXPIRED] + w->seen[EVENT_KERNEL_DOWN], 0);
+		world_free(w);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_burst),
 		cmocka_unit_test(test_burst_while_agents_stand_still),
 		cmocka_unit_test(test_members_beat_after_the_coordinator),
+		cmocka_unit_test(test_a_queue_drains),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
