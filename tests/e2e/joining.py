@@ -132,7 +132,7 @@ def setup_and_join(tag):
             check('for full protection: ' in told and 'network' not in told, told)
         with open(f'{c.dir}/n2.root/etc/holdfast/holdfast.conf', encoding='utf-8') as f:
             text = f.read()
-        check('"10.0.0.2", "10.1.0.2"' in text and 'arbiter = "10.0.0.254"; detection_time = "250ms"' in text, text)
+        check('"10.0.0.2", "10.1.0.2"' in text and 'arbiter = "10.0.0.254"; detection_time = "240ms"' in text, text)
         vip = re.search(r'type = "fip".*address = "([0-9.]+)/24"', text).group(1)
         c.run_in('c', 'ping', '-c', '1', '-W', '5', vip)
         again = c.join('n2', address, code)

@@ -111,7 +111,7 @@ static void test_config(void **state)
 	assert_int_equal(config_load_text("plan", text, &config, report), 0);
 	assert_int_equal(report->n, 0);
 	assert_true(config_has_arbiter(config));
-	assert_int_equal(config->timing.detection_us, 250 * 1000);
+	assert_int_equal(config->timing.detection_us, 240 * 1000);
 	assert_int_equal(config->n_links, 2);
 	config = config_free(config);
 	free(text);
