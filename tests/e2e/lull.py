@@ -2,6 +2,7 @@
 """With short beats, agents that run nothing sleep, and their kernels wake them (docs/kernel.md, K19 to K22)."""
 import time
 
+from grown import apply
 from kernel import cluster, heir_answers, ready
 from scenarios import check, never_two, other, state_of
 
@@ -49,6 +50,26 @@ def lull(tag):
         return f'outage {w.outage_ms(since, w.now()):.0f} ms'
 
 
+def lull_changed(tag):
+    """detection_time changes while a standby sleeps: to a time without a lull and back, and to another one with it."""
+    with cluster(tag, detection=TIMING).up() as c:
+        owner, w = ready(c)
+        standby, since = other(c, owner), w.now()
+        c.wait('the standby to reach all', lambda: all(c.cli(standby, '-h', n, 'group', 'list', check=False).returncode == 0 for n in c.names))
+        for steps in ((1000, 90), (100,)):
+            wait_asleep(c, standby)
+            for ms in steps:
+                c.detection = f'{ms}ms'
+                apply(c, standby, c.config_text(standby))
+                c.wait(f'all to go by {ms} ms', lambda ms=ms: all(c.status(n)['timeout_us'] == 1000 * ms for n in c.names))
+        wait_asleep(c, standby)
+        check(w.answering(since, w.now()) == [owner] and not c.events(owner, 'lease-expired'), 'a change has cost the owner its lease')
+        c.cut(owner)
+        heir_answers(c, w, owner)
+        never_two(w, since, w.now())
+        return f'outage {w.outage_ms(since, w.now()):.0f} ms'
+
+
 def lull_without_timers(tag):
     """As before Linux 5.15: nobody would wake them, so they stay awake."""
     c = cluster(tag, detection=TIMING)
@@ -62,5 +83,5 @@ def lull_without_timers(tag):
         return f'{min(sent)} vectors for 50 probes'
 
 
-ALONE = [lull, lull_without_timers]  # short beats
+ALONE = [lull, lull_changed, lull_without_timers]  # short beats
 ALL = []
