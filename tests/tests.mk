@@ -111,7 +111,7 @@ bench-cut: $(PROGRAMS) $(B)/test/bench_probe ## the shortest outage, beside keep
 bench-overload: $(PROGRAMS) ## an overload with and without the kernel path: make bench-overload [REPS=1]
 	$(needs) check
 	$(Q)BUILD=$(B) REPS=$(or $(REPS),1) tests/bench/overload
-bench-needless: $(PROGRAMS) ## an hour in which nothing should fail over: make bench-needless [MINUTES=60] [BURST=150] [LOOPS=64]
+bench-needless: $(PROGRAMS) ## an hour in which nothing should fail over: make bench-needless [MINUTES=60] [PAIR=yes] [BURST=150] [LOOPS=64]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/needless $(MINUTES)
 
