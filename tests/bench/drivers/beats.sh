@@ -6,9 +6,8 @@ PROCS='bench_beats'
 
 start_node() {
 	local n peers=()
-	for n in $NODES; do [ "$n" = "$1" ] || peers+=("$(ip_of "$n")"); done
-	bg "$1" "$WORK/$1/log" "$BUILD/test/bench_beats" "$(ip_of "$1")" "${peers[@]}"
-	sleep 0.0133 # their beats are apart, as those of agents are
+	for n in $NODES; do [ "$n" = "$1" ] || [ "$1" != "$(hook_active)" ] || peers+=("$(ip_of "$n")"); done
+	bg "$1" "$WORK/$1/log" "$BUILD/test/bench_beats" "${peers[@]}"
 }
 
 hook_active() { echo "${NODES%% *}"; }

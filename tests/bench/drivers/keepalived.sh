@@ -1,10 +1,10 @@
 #!/bin/bash
 # SPDX-License-Identifier: GPL-3.0-or-later
-# keepalived VRRPv3. --set advert=SECONDS [rt=1: vrrp_rt_priority 50] [rttime=US: vrrp_rlimit_rttime]
+# keepalived VRRPv3. --set advert=SECONDS [rt=1: vrrp_rt_priority 50] [rttime=US: vrrp_rlimit_rttime] [root=FOLDER: that of another Debian]
 . "$(dirname "$0")/lib.sh"
 PROCS='keepalived'
 start_node() {
-	local n=$1 i=${1#n} w=$WORK/$1
+	local n=$1 i=${1#n} w=$WORK/$1 inside=()
 	cat >"$w/keepalived.conf" <<-CONF
 	global_defs {
 	  router_id $n
@@ -22,6 +22,8 @@ start_node() {
 	}
 	CONF
 	rm -f "$w"/*pid         # as an init system would; a stale one (zombie) stops the start: "daemon is already running"
-	bg "$n" "$w/log" keepalived -n -l -D -P -f "$w/keepalived.conf" -p "$w/pid" -r "$w/vrrp.pid"
+	# shellcheck disable=SC2016
+	[ -z "${P_root:-}" ] || inside=(unshare --mount sh -c 'mount --bind "$0/etc" /etc && mount --bind "$0/usr" /usr && exec "$@"' "$P_root")
+	bg "$n" "$w/log" "${inside[@]}" keepalived -n -l -D -P -f "$w/keepalived.conf" -p "$w/pid" -r "$w/vrrp.pid"
 }
 main "$@"
