@@ -46,12 +46,12 @@ hook_move() { # FROM TO
 }
 
 hook_events() { # what each node has done or seen itself
-	local n manager
+	local n manager told
 	for n in $NODES; do
 		"$BUILD/bin/holdfast-manager" --run-directory "$WORK/$n/run" >/dev/null 2>&1 & # which answers
 		manager=$!
 		for _ in $(seq 50); do
-			"$BUILD/bin/holdfast" --socket "$WORK/$n/sock" events --json -n 200 2>/dev/null && break
+			told=$("$BUILD/bin/holdfast" --socket "$WORK/$n/sock" events --json -n 200 2>/dev/null) && echo "$told" && break
 			sleep 0.1
 		done | python3 -c '
 import json, sys
