@@ -386,8 +386,11 @@ static void promote(struct keeper *k)
 		return;
 	}
 	start_server(k);
-	if (!seen->asked.us)
+	if (!seen->asked.us) {
+		if (k->prober.refusal[0]) /* rule U23a */
+			answer(k, k->prober.refusal);
 		return;
+	}
 	if (k->role == ROLE_STANDBY) {
 		if (!mark(k, ahead ? DATA_AHEAD : DATA_FORKED)) {
 			answer(k, k->files.why);
@@ -514,6 +517,8 @@ static const char *problem_of(const struct keeper *k)
 	for (size_t i = 0; i < sizeof retries / sizeof(struct retry *); i++)
 		if (retry_lasts(retries[i]) && !(retries[i] == &k->starts && seen->asked.us))
 			return retries[i]->why;
+	if (k->prober.refusal[0])
+		return k->prober.refusal;
 	if (seen->asked.us && !seen->durable)
 		return "commits would not wait for a standby. Set synchronous_commit = on";
 	return seen->paused ? "it does not replay the log. Is max_connections or the like lower "

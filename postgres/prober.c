@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#define REFUSED_US USEC_PER_SEC
+
 /* It has asked for the rest of a record, and got none: newer servers wait for that, "streaming". */
 #define IN_VAIN \
 	"(receive_start_lsn > pg_last_wal_replay_lsn() AND flushed_lsn <= receive_start_lsn)"
@@ -51,9 +53,30 @@ static void hang_up(struct prober *prober)
 	prober->wait = (struct pollfd){.fd = -1};
 }
 
+static void forget_refusals(struct prober *prober)
+{
+	prober->refused = HA_TIME_ZERO;
+	prober->refusal[0] = '\0';
+}
+
+/* Rule U23a. */
+static void note_refusal(struct prober *prober)
+{
+	const char *text = PQerrorMessage(prober->conn), *fatal = strstr(text, "FATAL:  ");
+
+	text = fatal ? fatal + strlen("FATAL:  ") : text;
+	if (!prober->refused.us)
+		prober->refused = clock_boot();
+	if (ha_time_since(clock_boot(), prober->refused) >= REFUSED_US)
+		(void)snprintf(prober->refusal, sizeof prober->refusal,
+			       "PostgreSQL takes no connections: %.*s", (int)strcspn(text, "\n"),
+			       text);
+}
+
 void prober_reset(struct prober *prober)
 {
 	hang_up(prober);
+	forget_refusals(prober);
 	prober->seen = (struct seen){0};
 	prober->due = HA_TIME_ZERO;
 }
@@ -137,6 +160,10 @@ void prober_serve(struct prober *prober, const struct place *place, const char *
 	good = idle		  ? begin(prober, place, other)
 	       : prober->connects ? go_on_connecting(prober, other)
 				  : take_answer(prober);
+	if (!prober->connects)
+		forget_refusals(prober);
+	else if (!good && prober->conn && server_is_ready(place))
+		note_refusal(prober);
 	if (!good)
 		hang_up(prober);
 	prober->due = ha_time_add(clock_boot(), pause_us);

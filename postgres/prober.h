@@ -26,7 +26,10 @@ struct prober {
 	ha_time due;	    /* of the next question */
 	ha_time open;	    /* a question has had no answer since then; NEVER: none */
 	struct pollfd wait; /* what it waits for */
+	/* why a server that is ready has refused each connection for a while; "": it has not */
+	char refusal[POSTGRES_TEXT_SIZE];
 	/* private */
+	ha_time refused; /* the first one; ZERO: none */
 	PGconn *conn;
 	bool connects;
 };

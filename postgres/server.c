@@ -68,6 +68,16 @@ pid_t server_find(const struct place *place, char ret_sockets[static PATH_MAX])
 	return pid;
 }
 
+bool server_is_ready(const struct place *place)
+{
+	_cleanup_free_ char *text = NULL;
+	char path[PATH_MAX];
+	size_t n;
+
+	(void)snprintf(path, sizeof path, "%s/postmaster.pid", place->data.path);
+	return file_load(path, PATH_MAX, &text, &n, NULL) >= 0 && strstr(text, "\nready");
+}
+
 /* ---- our settings ---- */
 
 /* A connection that has died unnoticed must not be the one that is waited for: so any. */

@@ -67,5 +67,7 @@ bool server_serve(struct server *server);
 /* The process of a server on these data, whoever has started it; 0: there is none. `ret_sockets`:
  * the folder of its socket, "" while it has none. */
 pid_t server_find(const struct place *place, char ret_sockets[static PATH_MAX]);
+/* It says that it takes connections: its recovery has come far enough. */
+bool server_is_ready(const struct place *place);
 
 #endif

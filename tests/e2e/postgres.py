@@ -303,6 +303,23 @@ def postgres_old_data(_):
         return 'rewound; old data waited for a person; the newer ones are kept'
 
 
+def postgres_no_connections(_):
+    """The primary starts again, and then takes no connection, as on a full disk: the standby takes over."""
+    with pair() as c:
+        node = c.settle()
+        c.add_line(node, 'postgresql.conf', "session_preload_libraries = 'missing'")
+        since = time.monotonic()
+        os.kill(c.postmaster(node), signal.SIGKILL)
+        c.wait_written([c.other(node)])
+        took = c.ledger.longest_wait_ms(since, 'client')
+        c.wait_said('n3', 'takes no connections')
+        c.add_line(node, 'postgresql.conf', "session_preload_libraries = ''")
+        os.kill(c.postmaster(node), signal.SIGHUP)
+        c.settle()
+        c.check_rows('in the end')
+        return f'rows were written again after {took:.0f} ms'
+
+
 def postgres_half_record(_):
     """The log of the former primary ends in the middle of a record, a segment beyond that of the new one, to which nobody writes."""
     with Databases() as c:
@@ -570,4 +587,4 @@ def postgres_faults(_):
         return f'{len(faults)} faults, {len(c.ledger.acknowledged)} acknowledged rows, none lost' + (figures if count else '')
 
 
-ALL = [postgres_created, postgres_old_data, postgres_half_record, postgres_mended, postgres_fenced, postgres_faults]
+ALL = [postgres_created, postgres_old_data, postgres_no_connections, postgres_half_record, postgres_mended, postgres_fenced, postgres_faults]
