@@ -291,10 +291,17 @@ static enum cli_exit find_snapshot(struct cli *cli, const struct cli_args *args,
 				   const json_t **ret)
 {
 	enum cli_exit code = ask_snapshots(cli, args->arg[0], ret_reply);
+	const json_t *other;
 
 	if (code != CLI_OK)
 		return code;
 	*ret = field_find(*ret_reply, "snapshots", args->arg[1]);
+	field_each (other, *ret_reply, "snapshots")
+		if (other != *ret && field_is(other, "name", args->arg[1]))
+			return cli_fail(
+				cli, CLI_FAILED, "AmbiguousSnapshot",
+				"volume %s has two snapshots %s, of different times: holdfast volume snapshots %s. To use one, first stop the node that has the other: holdfast server stop NODE",
+				args->arg[0], args->arg[1], args->arg[0]);
 	return *ret ? CLI_OK
 		    : cli_fail(cli, CLI_FAILED, "NoSuchSnapshot",
 			       "volume %s has no snapshot %s. To list them: holdfast volume "

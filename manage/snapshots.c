@@ -5,9 +5,11 @@
 #include "include/config.h"
 #include "include/ctl.h"
 #include "include/status.h"
+#include "include/volume.h"
 #include "util/clock.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define ASK_US (5 * USEC_PER_SEC) /* for what an agent answers from memory */
@@ -22,12 +24,18 @@ struct listing {
 
 static void add_found(json_t *found, json_t *snapshot)
 {
+	json_int_t created = field_integer(snapshot, "created_wall_us");
 	char key[NAME_SIZE + 24];
 	json_t *known;
 
 	(void)snprintf(key, sizeof key, "%" JSON_INTEGER_FORMAT "/%s",
 		       field_integer(snapshot, "id"), field_string(snapshot, "name"));
 	known = json_object_get(found, key);
+	if (known &&
+	    llabs(field_integer(known, "created_wall_us") - created) > VOLUME_SNAPSHOT_APART_US) {
+		key[strcspn(key, "/")] = '+'; /* the other one of that name */
+		known = NULL;
+	}
 	if (known)
 		(void)json_array_extend(json_object_get(known, "servers"),
 					json_object_get(snapshot, "servers"));

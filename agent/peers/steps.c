@@ -2,10 +2,12 @@
 #include "agent/peers/steps.h"
 
 #include "include/ctl.h"
+#include "include/status.h"
 #include "util/time.h"
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define STEP_TIMEOUT_US (30 * USEC_PER_SEC)
@@ -93,6 +95,7 @@ struct run {
 	bool held;
 	struct line made[COPIES]; /* snapshots */
 	size_t n_made;
+	json_int_t checked_wall_us; /* the snapshot of the last check was made then; 0: none was */
 };
 
 static void note(struct run *run, int r, const char *why)
@@ -101,6 +104,30 @@ static void note(struct run *run, int r, const char *why)
 		return;
 	run->worst = r;
 	(void)snprintf(run->why, STEPS_WHY, "%s", why);
+}
+
+/* Rule U14b: either node may be the one that writes it back. */
+static int compare(struct run *run, const struct step *step, char why[STEPS_WHY])
+{
+	json_int_t id = strtoll(step->line.field[2], NULL, 10), before = run->checked_wall_us;
+	const json_t *snapshot;
+	json_t *reply = NULL;
+	int r = ctl_client_call(step->client, "VolumeSnapshots", json_pack("{s:b}", "own", 1),
+				STEP_TIMEOUT_US, &reply);
+
+	if (r < 0)
+		return fail(step, r, NULL, why);
+	field_each (snapshot, reply, "snapshots")
+		if (field_integer(snapshot, "id") == id &&
+		    field_is(snapshot, "name", step->line.field[3]))
+			run->checked_wall_us = field_integer(snapshot, "created_wall_us");
+	json_decref(reply);
+	if (before && llabs(run->checked_wall_us - before) > VOLUME_SNAPSHOT_APART_US)
+		return fail(
+			step, -ENOTUNIQ,
+			"its snapshot of this name is of another time than that of the other copy",
+			why);
+	return 0;
 }
 
 /* Waits for the end of a step that is under way, if it is. */
@@ -116,6 +143,8 @@ static void finish(struct run *run, struct step *step)
 	json_decref(reply);
 	if (r < 0)
 		note(run, fail(step, r, NULL, why), why);
+	else if (step->what == VOLUME_CHECK)
+		note(run, compare(run, step, why), why);
 	step->client = ctl_client_free(step->client);
 	run->held |= r >= 0 && step->what == VOLUME_HOLD;
 	/* without an answer it may have been made */

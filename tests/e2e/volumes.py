@@ -274,6 +274,40 @@ def volume_half_snapshot(_):
         return refused.stderr.strip()
 
 
+def volume_two_of_a_name(_):
+    """A node was away while a snapshot was removed and made anew: its old one is not taken for the new one."""
+    with Volumes() as c:
+        ready(c)
+        c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
+        c.wait_group('n3', 'db')
+        c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', '--wait')
+        c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+        c.kill_agent('n2')
+        c.drbd.nodes['n2'].volumes['vg0/hf-1.nightly'].time -= 86400  # a day passes
+        c.wait_group('n3', 'db', current='n1')
+        for how in (['--delete'], []):
+            c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', *how, '--wait')
+        c.start('n2')
+        c.wait('n2 to join', lambda: c.cli('n2', 'server', 'start', 'n2', '--wait', check=False).returncode == 0)
+        c.wait_copies('n3', 'db', n1='complete', n2='complete')
+        c.cli('n3', 'group', 'stop', 'db', '--wait')
+
+        def places():
+            return sorted(s['servers'] for s in json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)['snapshots'])
+        c.wait('both to be listed', lambda: places() == [['n1'], ['n2']])
+        for command in (('restore', 'db', 'nightly', '--yes'), ('snapshot', 'db', 'nightly', '--mount', c.dir)):
+            refused = c.cli('n3', 'volume', *command, check=False)
+            check(refused.returncode == 1 and 'two snapshots' in refused.stderr, f'{refused}')
+        agent = Varlink(c.socket('n3'))  # as other clients do
+        job = agent.call('VolumeRestore', volume='db', snapshot='nightly')['parameters']['job']
+        c.wait('the order to fail', lambda: 'of another time' in json.dumps(agent.call('JobGet', job=job)))
+        c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+        c.cli('n3', 'volume', 'restore', 'db', 'nightly', '--yes')
+        c.cli('n3', 'group', 'start', 'db')
+        c.wait('its data to come back', lambda: c.events('n1', 'volume-back'))
+        return refused.stderr.strip()
+
+
 def volume_back(_):
     """Snapshots by a node without a copy: listed, read, and written back, though the agent that does it is killed."""
     with Volumes() as c:
@@ -456,4 +490,4 @@ def volume_links(_):
         return f'moved in {took:.1f} s'
 
 
-ALL = [volume, volume_first, volume_links, volume_back, volume_back_below, volume_group_stays, volume_resize, volume_split, volume_half_snapshot, volume_cut, volume_kept, volume_waits, volume_full, volume_killed]
+ALL = [volume, volume_first, volume_links, volume_back, volume_two_of_a_name, volume_back_below, volume_group_stays, volume_resize, volume_split, volume_half_snapshot, volume_cut, volume_kept, volume_waits, volume_full, volume_killed]
