@@ -42,6 +42,7 @@ struct peer_kernel {
 	uint64_t awake_us; /* since the first answer that said so, if it is not idle */
 	uint64_t rtt_us;
 	ha_time asked;	      /* when the last probe was sent */
+	uint64_t usual_us;    /* for the first answer, without a queue; 0: not known */
 	ha_time queued_until; /* so long its last answer tells of a queue (rule D9) */
 	/* what a probe grants to, and when that was received (K6) */
 	uint64_t token, lease_epoch;

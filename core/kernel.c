@@ -4,6 +4,7 @@
 
 #define PROBE_BEATS_MIN 6 /* to a timeout; of fewer each one may be needed */
 #define QUEUED_BEATS	2
+#define USUAL_ANSWERS	256
 
 void kernel_advance(struct core *c, uint64_t add_us)
 {
@@ -75,6 +76,18 @@ static bool is_first_answer(const struct core *c, const struct peer_kernel *k, h
 	return true;
 }
 
+/* Rule D9. A line that is long has no queue; that it has become longer is learnt slowly. */
+static void note_delay(struct core *c, struct peer_kernel *k, uint64_t us)
+{
+	if (!k->usual_us || us < k->usual_us)
+		k->usual_us = us + 1;
+	else
+		k->usual_us += (us - k->usual_us) / USUAL_ANSWERS;
+	k->queued_until = us > k->usual_us + QUEUED_BEATS * c->cfg.interval_us
+				  ? ha_time_add(c->now, c->cfg.timeout_us)
+				  : HA_TIME_ZERO;
+}
+
 void kernel_answer(struct core *c, const struct core_event *event)
 {
 	const struct probe_answer *a = &event->probe.answer;
@@ -93,9 +106,7 @@ void kernel_answer(struct core *c, const struct core_event *event)
 		return;
 	silence_us = silence_since(c, a->stamp);
 	if (is_first_answer(c, k, a->stamp))
-		k->queued_until = silence_us > QUEUED_BEATS * c->cfg.interval_us
-					  ? ha_time_add(c->now, c->cfg.timeout_us)
-					  : HA_TIME_ZERO;
+		note_delay(c, k, silence_us);
 	k->link_stamp[link] = a->stamp;
 	if (!kernel_silence_left(c, a->from, silence_us))
 		return;

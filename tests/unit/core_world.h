@@ -101,6 +101,7 @@ struct world {
 	unsigned int n_queue;
 	uint64_t datagram_us; /* all share a line, which each takes for so long */
 	ha_time line_free;
+	uint64_t line_us;		  /* and which is so much longer */
 	size_t most_actions;		  /* of one step */
 	bool disk_slow[N_MAX];		  /* a write is not answered before disk_done() */
 	uint64_t unwritten[N_MAX];	  /* its generation; 0: none */
@@ -171,7 +172,7 @@ static inline void pool_give(struct pool *pool, void *block)
 static inline ha_time arrival(struct world *w, unsigned int count)
 {
 	w->line_free = ha_time_add(ha_time_max(w->now, w->line_free), count * w->datagram_us);
-	return ha_time_add(w->line_free, DELAY_US);
+	return ha_time_add(w->line_free, DELAY_US + w->line_us);
 }
 
 static inline void post(struct world *w, uint8_t from)

@@ -110,19 +110,38 @@ static void test_a_queue_drains(void **state)
 {
 	(void)state;
 	for (uint64_t us = 40 * MS; us <= 1000 * MS; us += 40 * MS) {
-		struct world *w = world_at(25 * MS);
+		struct world *w = world_at(us % (80 * MS) ? 25 * MS : 50 * MS);
 
 		w->datagram_us = 1250;
 		holds_for(w, 0, USEC_PER_SEC);
 		w->line_free = ha_time_add(w->now, us);
 		run_until(w, 10 * USEC_PER_SEC, NULL);
-		assert_in_range(ha_time_since(w->line_free, w->now), 0, 25 * MS);
+		assert_in_range(ha_time_since(w->line_free, w->now), 0, 50 * MS);
 		memset(w->seen, 0, sizeof w->seen);
 		run_until(w, USEC_PER_SEC, NULL);
 		assert_true(leased(w, 0) && leased(w, 1) && leased(w, 2));
 		assert_int_equal(w->seen[EVENT_LEASE_EXPIRED] + w->seen[EVENT_KERNEL_DOWN], 0);
 		world_free(w);
 	}
+}
+
+/* It is no queue: each beat asks the kernels, so that the loss of a few does no harm. */
+static void test_a_long_line(void **state)
+{
+	struct world *w = world_at(25 * MS);
+
+	(void)state;
+	w->line_us = 110 * MS;
+	run_until(w, 30 * USEC_PER_SEC, NULL);
+	memset(w->seen, 0, sizeof w->seen);
+	for (int i = 0; i < PHASES; i++) {
+		w->kernels->lose_probes[0][1] = true;
+		run_until(w, 75 * MS, NULL);
+		w->kernels->lose_probes[0][1] = false;
+		run_until(w, 507 * MS, NULL);
+	}
+	assert_int_equal(w->seen[EVENT_KERNEL_DOWN], 0);
+	world_free(w);
 }
 
 int main(void)
@@ -132,6 +151,7 @@ int main(void)
 		cmocka_unit_test(test_burst_while_agents_stand_still),
 		cmocka_unit_test(test_members_beat_after_the_coordinator),
 		cmocka_unit_test(test_a_queue_drains),
+		cmocka_unit_test(test_a_long_line),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
