@@ -71,6 +71,8 @@ static void note_refusal(struct prober *prober)
 		(void)snprintf(prober->refusal, sizeof prober->refusal,
 			       "PostgreSQL takes no connections: %.*s", (int)strcspn(text, "\n"),
 			       text);
+	for (char *at = prober->refusal; *at; at++) /* of any encoding, and it may be cut */
+		*at = (char)(*at & 0x80 ? '?' : *at);
 }
 
 void prober_reset(struct prober *prober)
