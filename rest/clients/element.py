@@ -350,7 +350,8 @@ def crc32c(data):
 def with_snapshots(r, **about):
     """Volumes with the snapshots that any node has: the one that is asked may have no copy."""
     snapshots, volumes = r.ask('VolumeSnapshots', **about)['snapshots'], r.ask('VolumeList', **about)['volumes']
-    return [{**v, 'snapshots': [s for s in snapshots if s['id'] == v['id']]} for v in volumes]
+    newest = {(s['id'], s['name']): s for s in sorted(snapshots, key=lambda s: s.get('created_wall_us') or 0)}  # two may have one name
+    return [{**v, 'snapshots': [s for s in snapshots if s['id'] == v['id'] and s is newest[s['id'], s['name']]]} for v in volumes]
 
 
 def snapshot_id(volume, snapshot):
