@@ -300,7 +300,10 @@ static enum cli_exit find_snapshot(struct cli *cli, const struct cli_args *args,
 		if (other != *ret && field_is(other, "name", args->arg[1]))
 			return cli_fail(
 				cli, CLI_FAILED, "AmbiguousSnapshot",
-				"volume %s has two snapshots %s, of different times (or the clocks of its nodes differed): holdfast volume snapshots %s. To use one, first stop the node that has the other: holdfast server stop NODE",
+				"volume %s has two snapshots %s, of different times (or the "
+				"clocks of its nodes differed): holdfast volume snapshots %s. To "
+				"use one, first stop the node that has the other: holdfast server "
+				"stop NODE",
 				args->arg[0], args->arg[1], args->arg[0]);
 	return *ret ? CLI_OK
 		    : cli_fail(cli, CLI_FAILED, "NoSuchSnapshot",

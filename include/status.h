@@ -97,4 +97,8 @@ bool names_have(const json_t *names, const char *name);
 	for (size_t row##_i = 0; (row = json_array_get(json_object_get(object, name), row##_i)); \
 	     row##_i++)
 
+/* Snapshots of one name whose `created_wall_us` are further apart are two: a node was away when
+ * the first one was removed (docs/volumes.md, U14b). */
+#define VOLUME_SNAPSHOT_APART_US (10 * INT64_C(1000000))
+
 #endif

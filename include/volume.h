@@ -238,8 +238,5 @@ struct volume_snapshot {
 	uint64_t bytes; /* of the volume then */
 };
 #define VOLUME_SNAPSHOTS_MAX 32 /* of a copy */
-/* Of one name, but made further apart than this by the clocks of their nodes, they are two: a node
- * was away when the first one was removed (rule U14b). */
-#define VOLUME_SNAPSHOT_APART_US (10 * INT64_C(1000000))
 
 #endif

@@ -5,7 +5,6 @@
 #include "include/config.h"
 #include "include/ctl.h"
 #include "include/status.h"
-#include "include/volume.h"
 #include "util/clock.h"
 
 #include <stdio.h>
