@@ -88,6 +88,21 @@ static void note_delay(struct core *c, struct peer_kernel *k, uint64_t us)
 				  : HA_TIME_ZERO;
 }
 
+/* Rule K11. Its last vector was sent while this agent stood still: that nothing came of it is not
+ * its fault, and an earlier stall of it is over. */
+static void note_missed(struct core *c, const struct probe_answer *a)
+{
+	struct peer *p = &c->peers[a->from];
+	uint64_t since_us = ha_time_since(a->stamp, c->gap_end);
+	uint64_t us = peer_timeout_us(c, a->from);
+
+	if (!p->stalled || a->from_incarnation != p->head.incarnation || a->age_us <= since_us ||
+	    a->age_us - since_us > c->gap_us)
+		return;
+	us = a->age_us > us ? a->age_us : us;
+	p->silence_us = us < p->silence_us ? us : p->silence_us;
+}
+
 void kernel_answer(struct core *c, const struct core_event *event)
 {
 	const struct probe_answer *a = &event->probe.answer;
@@ -130,6 +145,7 @@ void kernel_answer(struct core *c, const struct core_event *event)
 		k->awake_us = 0;
 	k->idle = idle;
 	k->age_us = a->age_us;
+	note_missed(c, a);
 	k->token = a->token;
 	k->lease_epoch = a->lease_epoch;
 	k->received = c->now;

@@ -80,6 +80,28 @@ static void test_burst_while_agents_stand_still(void **state)
 			expect_no_failover(nodes, frozen);
 }
 
+/* n1 stands still twice, each time for less than `stall_timeout`. In between the owner does. */
+static void test_two_stalls_are_not_added_up(void **state)
+{
+	struct world *w = usual_world();
+
+	(void)state;
+	w->frozen[1] = true;
+	holds_for(w, 0, 3000 * MS);
+	w->frozen[0] = true;
+	holds_for(w, 0, 700 * MS);
+	thaw(w, 1);
+	holds_for(w, 0, 1000 * MS);
+	w->frozen[1] = true;
+	holds_for(w, 0, 500 * MS);
+	thaw(w, 0);
+	holds_for(w, 0, 3000 * MS);
+	thaw(w, 1);
+	holds_for(w, 0, USEC_PER_SEC);
+	assert_int_equal(w->seen[EVENT_NODE_SILENT] + w->seen[EVENT_VIEW_ACCEPTED], 0);
+	world_free(w);
+}
+
 /* One wake-up does for both, and the rate stays. */
 static void test_members_beat_after_the_coordinator(void **state)
 {
@@ -149,6 +171,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_burst),
 		cmocka_unit_test(test_burst_while_agents_stand_still),
+		cmocka_unit_test(test_two_stalls_are_not_added_up),
 		cmocka_unit_test(test_members_beat_after_the_coordinator),
 		cmocka_unit_test(test_a_queue_drains),
 		cmocka_unit_test(test_a_long_line),
