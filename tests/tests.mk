@@ -8,7 +8,7 @@ $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/unit/*.c tests/bench/*.c)): | cmock
 cmocka: libraries
 	$(Q)pkg-config --exists cmocka || packaging/install-deps check
 UNIT_TESTS := $(patsubst tests/unit/%.c,$(B)/test/%,$(wildcard tests/unit/test_*.c))
-$(B)/test/test_%: $(B)/obj/tests/unit/test_%.o $(TEST_LIBS)
+$(B)/test/test_%: $(B)/obj/tests/unit/test_%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
 	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS) $(CURL_LIBS) $(PQ_LIBS))
 check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(needs) check
@@ -115,7 +115,7 @@ bench-needless: $(PROGRAMS) ## an hour in which nothing should fail over: make b
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/needless $(MINUTES)
 
-$(B)/test/bench_%: $(B)/obj/tests/bench/%.o $(TEST_LIBS)
+$(B)/test/bench_%: $(B)/obj/tests/bench/%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
 	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS))
 bench-many: $(PROGRAMS) ## 8, 16 and 32 nodes that start together: time, processor, packets, config apply (root): make bench-many [NODES=32]
 	$(needs) check

@@ -8,6 +8,7 @@
  */
 
 #include "ctl/channel/internal.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <arpa/inet.h>
@@ -16,7 +17,6 @@
 #include <grp.h>
 #include <netinet/in.h>
 #include <poll.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -26,8 +26,6 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-
-#include <cmocka.h>
 
 #define GENEROUS_US 30000000ULL
 #define NOBODY	    65534

@@ -7,10 +7,10 @@
  * and made-up answers.
  */
 #include "cli/cli.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 #include "util/log.h"
 
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -18,8 +18,6 @@
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-
-#include <cmocka.h>
 
 #define GENEROUS_US 20000000ULL
 

@@ -7,14 +7,10 @@
  * once; with config.kernel, also their kernels. An agent can be frozen between any two of its
  * actions. Faults in depth are the simulator's business.
  */
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <setjmp.h>
-#include <cmocka.h>
 
 #include "include/core.h"
 #include "tests/unit/core_kernel.h"
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,13 +7,13 @@
  * clients run in the same loop, other users and the blocking client are child processes.
  */
 #include "ctl/internal.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 #include "util/log.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -23,8 +23,6 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <sys/wait.h>
-
-#include <cmocka.h>
 
 #define GENEROUS_US 20000000ULL
 #define NOBODY	    65534
@@ -389,7 +387,5 @@ static inline int remove_directory(void **state)
 	(void)state;
 	return rmdir(directory);
 }
-
-#define TEST(name) cmocka_unit_test_setup_teardown(test_##name, setup, teardown)
 
 #endif

@@ -6,10 +6,7 @@
 #include "tests/unit/kernel_rig.h"
 
 #include "hb/bpf/writer.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #define PASS   TC_ACT_UNSPEC
 #define DROP   TC_ACT_SHOT

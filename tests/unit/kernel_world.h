@@ -303,12 +303,14 @@ static inline void kw_take_away(const char *interface, const char *what)
 		assert_int_equal(kernel_hook_detach(&hook, NULL, error), 0);
 }
 
-/* Runs a group of tests with tcx, if this kernel has it, and as on one without. */
-#define kw_run_both(tests)                                                             \
-	((kw_tcx() ? cmocka_run_group_tests_name("with tcx", tests, NULL, NULL) : 0) + \
-	 (setenv(KERNEL_NO_TCX, "1", 1) < 0                                            \
-		  ? 1                                                                  \
-		  : cmocka_run_group_tests_name("without tcx", tests, NULL, NULL)))
+/* Runs all tests with tcx, if this kernel has it, and as on one without. */
+static inline int kw_run_both(void)
+{
+	int failed = kw_tcx() ? tests_run(NULL, NULL) : 0;
+
+	print_message("without tcx:\n");
+	return setenv(KERNEL_NO_TCX, "1", 1) < 0 ? 1 : failed + tests_run(NULL, NULL);
+}
 
 static inline bool kw_allowed(void)
 {

@@ -5,9 +5,9 @@
 /* A loop with the real monitor process, and what it said. The configuration is filled by hand. */
 
 #include "include/monitor.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -15,7 +15,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <cmocka.h>
 
 #define PATIENCE_US  (60 * USEC_PER_SEC) /* for what must happen: a loaded machine may be slow */
 #define VERDICTS_LOG 4096
@@ -254,8 +253,5 @@ static inline struct monitor_stats stats_of(struct monitor_world *w, uint16_t mo
 	monitor_stats(w->monitors, monitor, &stats);
 	return stats;
 }
-
-#define MONITOR_TEST(f) \
-	cmocka_unit_test_setup_teardown(f, monitor_world_setup, monitor_world_teardown)
 
 #endif

@@ -11,6 +11,7 @@
 #include "include/net.h"
 #include "net/netlink.h"
 #include "net/packet.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <arpa/inet.h>
@@ -21,14 +22,12 @@
 #include <net/if.h>
 #include <poll.h>
 #include <sched.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <time.h>
-#include <cmocka.h>
 
 #define LEFT_MAC    "02:00:00:00:00:01"
 #define RIGHT_MAC   "02:00:00:00:00:02"

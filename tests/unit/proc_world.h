@@ -4,12 +4,9 @@
 
 /* A loop with jobs, a directory for what they leave, and shell scripts that run as jobs. */
 #include "include/proc.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -148,7 +145,5 @@ static inline bool alive(pid_t pid)
 	(void)fclose(stat);
 	return state != 'Z' && state != 'X';
 }
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 #endif

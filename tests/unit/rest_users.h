@@ -8,11 +8,11 @@
  */
 
 #include "util/file.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -21,7 +21,6 @@
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
-#include <cmocka.h>
 
 #define GATEWAY_UID 7100
 #define PASSWORD    "right horse"

@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* When an operation on a group or a node is still under way. */
 #include "agent/api/busy.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 enum { WEB, LOG, DB };
 
@@ -32,7 +30,7 @@ static struct verdict_facts *new_facts(void)
 	return f;
 }
 
-static void test_groups(void **state)
+TEST(groups)
 {
 	const uint8_t none = NODE_NONE;
 	const uint16_t nobody = UINT16_MAX;
@@ -95,7 +93,6 @@ static void test_groups(void **state)
 	};
 	struct verdict_facts *f = new_facts();
 
-	(void)state;
 	f->nodes[2].state = PEER_SILENT;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		f->groups[WEB] = table[i].group;
@@ -106,11 +103,10 @@ static void test_groups(void **state)
 }
 
 /* web is to stop after log, which is to stop after db. */
-static void test_chain(void **state)
+TEST(chain)
 {
 	struct verdict_facts *f = new_facts();
 
-	(void)state;
 	f->groups[WEB].wanted = false;
 	f->groups[WEB].waits_for = LOG;
 	f->groups[LOG].waits_for = DB;
@@ -125,11 +121,10 @@ static void test_chain(void **state)
 }
 
 /* The core refuses in its own words what is not done in such a cluster. */
-static void test_not_possible(void **state)
+TEST(not_possible)
 {
 	struct verdict_facts *f = new_facts();
 
-	(void)state;
 	f->groups[WEB].state = GROUP_STARTING;
 	assert_true(busy_group(f, WEB));
 	f->suspended = true;
@@ -140,11 +135,10 @@ static void test_not_possible(void **state)
 }
 
 /* It cannot leave while a group of it does not stop: only an order helps. */
-static void test_nodes(void **state)
+TEST(nodes)
 {
 	struct verdict_facts *f = new_facts();
 
-	(void)state;
 	assert_false(busy_node(f, 1));
 	f->nodes[1].changing = true;
 	assert_true(busy_node(f, 1));
@@ -152,16 +146,4 @@ static void test_nodes(void **state)
 	f->groups[LOG].state = GROUP_STOP_FAILED;
 	assert_false(busy_node(f, 1));
 	free(f);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_groups),
-		cmocka_unit_test(test_chain),
-		cmocka_unit_test(test_not_possible),
-		cmocka_unit_test(test_nodes),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,7 +41,7 @@ static void expect_who(struct ctl_client *client, const char *me, const char *or
 	json_decref(reply);
 }
 
-static void test_calls(void **state)
+TEST(calls, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct ctl_client *client = reach(&f->world.node[0], "node2");
@@ -145,7 +145,7 @@ static int child_readers(const struct test_node *from)
 	return seteuid(0) < 0 || connect_host(from, "node2", error, &client) < 0 ? 22 : 0;
 }
 
-static void test_readers(void **state)
+TEST(readers, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct group *view = getgrnam("nogroup");
@@ -155,7 +155,7 @@ static void test_readers(void **state)
 	run_as(view->gr_gid, child_readers, &f->world.node[0]);
 }
 
-static void test_rights(void **state)
+TEST(rights, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct group *view = getgrnam("nogroup");
@@ -180,7 +180,7 @@ static void expect_no_way(const struct test_node *from, const char *name, const 
 	assert_non_null(strstr(error, words));
 }
 
-static void test_no_way(void **state)
+TEST(no_way, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -199,7 +199,7 @@ static void test_no_way(void **state)
 }
 
 /* A caller that goes away is noticed by the far agent at once, though it waits for nothing. */
-static void test_client_goes(void **state)
+TEST(client_goes, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct ctl_client *client = reach(&f->world.node[0], "node2"), *other;
@@ -213,7 +213,7 @@ static void test_client_goes(void **state)
 }
 
 /* An agent that ends is the end for its callers. */
-static void test_agent_goes(void **state)
+TEST(agent_goes, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct ctl_client *client = reach(&f->world.node[0], "node2");
@@ -231,7 +231,7 @@ static void test_agent_goes(void **state)
 /* ---- amounts ---- */
 
 /* Requests far beyond all queues while nothing is read, then the replies: none is lost or mixed. */
-static void test_slow_reader(void **state)
+TEST(slow_reader, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct sockaddr_un path;
@@ -296,7 +296,7 @@ static void test_slow_reader(void **state)
 	free(out);
 }
 
-static void test_many_clients(void **state)
+TEST(many_clients, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct ctl_client *client[CHANNEL_INBOUND_NODE_MAX], *late;
@@ -322,7 +322,7 @@ static void test_many_clients(void **state)
 
 /* node1 has the new key and the former one, node2 only the former one; then node2 gets the new one
  * too while it runs, and node1 forgets the old one. */
-static void test_rotation(void **state)
+TEST(rotation, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct test_node *a = &f->world.node[0], *b = &f->world.node[1];
@@ -345,7 +345,7 @@ static void test_rotation(void **state)
 	ctl_client_free(reach(b, "node1"));
 }
 
-static void test_wrong_key(void **state)
+TEST(wrong_key, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct test_node *b = &f->world.node[1];
@@ -375,14 +375,13 @@ static void test_wrong_key(void **state)
 
 /* ---- links ---- */
 
-static void test_second_link(void **state)
+TEST(second_link)
 {
 	struct test_world *w = calloc(1, sizeof *w);
 	struct sockaddr_in silent = {.sin_family = AF_INET};
 	struct ctl_client *client;
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1;
 
-	(void)state;
 	assert_non_null(w);
 	world_new(w, 2);
 	/* node1 knows node2's first link under an address where nobody listens */
@@ -410,13 +409,12 @@ static void test_second_link(void **state)
 }
 
 /* An address that is in use when the channel starts is listened on as soon as it is free. */
-static void test_late_listener(void **state)
+TEST(late_listener)
 {
 	struct test_world *w = calloc(1, sizeof *w);
 	struct sockaddr_in taken = {.sin_family = AF_INET};
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-	(void)state;
 	assert_non_null(w);
 	world_new(w, 1);
 	taken.sin_port = htons(w->port);
@@ -436,21 +434,6 @@ static void test_late_listener(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_calls, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_rights, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_readers, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_no_way, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_client_goes, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_agent_goes, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_slow_reader, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_many_clients, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_rotation, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_wrong_key, setup, teardown),
-		cmocka_unit_test(test_second_link),
-		cmocka_unit_test(test_late_listener),
-	};
-
 	(void)signal(SIGPIPE, SIG_IGN);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

@@ -59,7 +59,7 @@ static void expect_closed(int fd)
 	(void)close(fd);
 }
 
-static void test_plain_text(void **state)
+TEST(plain_text, setup, teardown)
 {
 	struct test_world *w = *state;
 	int fd = knock(w, "127.5.0.3");
@@ -71,7 +71,7 @@ static void test_plain_text(void **state)
 	expect_alive(w);
 }
 
-static void test_truncated(void **state)
+TEST(truncated, setup, teardown)
 {
 	static const uint8_t head[] = {22, 3, 1, 0x02, 0x00, 1, 0, 1, 0xfc, 3, 3};
 	struct test_world *w = *state;
@@ -88,7 +88,7 @@ static void test_truncated(void **state)
 }
 
 /* Half a handshake and then silence: it has its time, no more. */
-static void test_silent(void **state)
+TEST(silent, setup, teardown)
 {
 	static const uint8_t head[] = {22, 3, 1, 0x02, 0x00, 1};
 	struct test_world *w = *state;
@@ -151,7 +151,7 @@ static void tls_done(struct tls_client *c)
 
 #define TLS13 "NORMAL:-VERS-ALL:+VERS-TLS1.3:+ECDHE-PSK:+DHE-PSK:+PSK"
 
-static void test_tls13_only(void **state)
+TEST(tls13_only, setup, teardown)
 {
 	static const struct {
 		const char *priority, *log;
@@ -183,7 +183,7 @@ static void test_tls13_only(void **state)
 }
 
 /* The key of the cluster, but of other nodes than those that speak. */
-static void test_wrong_pair(void **state)
+TEST(wrong_pair, setup, teardown)
 {
 	static const char *const pairs[][2] = {
 		{"node2", "node3"}, /* what node2 itself would use: reflected */
@@ -217,7 +217,7 @@ static void expect_reply(struct tls_client *c, const char *text)
 }
 
 /* A member that says other things than it should. */
-static void test_lines(void **state)
+TEST(lines, setup, teardown)
 {
 	static char long_line[2 * CHANNEL_LINE_MAX];
 	static const struct {
@@ -247,7 +247,7 @@ static void test_lines(void **state)
 }
 
 /* What a view-only user of a node that is believed may do there. */
-static void test_lowered(void **state)
+TEST(lowered, setup, teardown)
 {
 	static const char change[] = "{\"method\":\"io.test.Change\"}";
 	static const char lower[] =
@@ -273,7 +273,7 @@ static void test_lowered(void **state)
 /* ---- floods ---- */
 
 /* Strangers by the hundred: closed at once, a few lines in the log, no slot taken. */
-static void test_strangers(void **state)
+TEST(strangers, setup, teardown)
 {
 	struct test_world *w = *state;
 	int fd[200];
@@ -291,7 +291,7 @@ static void test_strangers(void **state)
 }
 
 /* Handshakes that one member's address never ends: the others have theirs, and so has it. */
-static void test_half_open(void **state)
+TEST(half_open, setup, teardown)
 {
 	struct test_world *w = *state;
 	struct tls_client c;
@@ -346,7 +346,7 @@ static bool has_children(pid_t pid)
 }
 
 /* Both ends have gone, each before it could be told so by the other one: no process is left. */
-static void test_both_gone(void **state)
+TEST(both_gone, setup, teardown)
 {
 	struct test_world *w = *state;
 	ha_time end;
@@ -362,7 +362,7 @@ static void test_both_gone(void **state)
 
 /* ---- the settings socket ---- */
 
-static void test_bad_settings(void **state)
+TEST(bad_settings, setup, teardown)
 {
 	struct test_world *w = *state;
 	struct test_node *node = &w->node[0];
@@ -380,20 +380,6 @@ static void test_bad_settings(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_plain_text, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_truncated, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_silent, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_tls13_only, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_wrong_pair, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_lines, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_lowered, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_strangers, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_half_open, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_both_gone, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_bad_settings, setup, teardown),
-	};
-
 	(void)signal(SIGPIPE, SIG_IGN);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

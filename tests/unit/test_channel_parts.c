@@ -1,18 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The pure parts of the channel: lines, slots, key derivation, queues. */
 #include "ctl/channel/internal.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
-
 #define X60 "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
 
-static void test_target_line(void **state)
+TEST(target_line)
 {
 	static const struct {
 		const char *text;
@@ -25,7 +23,6 @@ static void test_target_line(void **state)
 		{"n\x80", NULL},    {X60 "123", X60 "123"},   {X60 "1234", NULL},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char name[CHANNEL_TARGET_SIZE] = "untouched";
 		int r = line_parse_target(rows[i].text, strlen(rows[i].text), name);
@@ -35,7 +32,7 @@ static void test_target_line(void **state)
 	}
 }
 
-static void test_open_line(void **state)
+TEST(open_line)
 {
 	static const struct {
 		const char *text;
@@ -58,7 +55,6 @@ static void test_open_line(void **state)
 		{"", -EINVAL, {0}},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		struct channel_open open = {0};
 		char line[CHANNEL_LINE_MAX];
@@ -77,12 +73,11 @@ static void test_open_line(void **state)
 	}
 }
 
-static void test_answer_line(void **state)
+TEST(answer_line)
 {
 	char line[CHANNEL_LINE_MAX], long_text[2 * CHANNEL_LINE_MAX];
 	size_t n;
 
-	(void)state;
 	assert_int_equal(line_parse_answer("ok", 2), 0);
 	assert_int_equal(line_parse_answer("ok ", 3), -EINVAL);
 	assert_int_equal(line_parse_answer("error ", 6), -EINVAL);
@@ -98,7 +93,7 @@ static void test_answer_line(void **state)
 }
 
 /* Computed with Python's hmac from RFC 5869, not with this code. */
-static void test_keys(void **state)
+TEST(keys)
 {
 	static const uint8_t expected_secret[] = {
 		0x94, 0x5b, 0x54, 0x6a, 0xb3, 0xeb, 0x2a, 0x06, 0x62, 0xcc, 0x3d,
@@ -114,7 +109,6 @@ static void test_keys(void **state)
 	char identity[CHANNEL_IDENTITY_SIZE];
 	struct channel_secret secret;
 
-	(void)state;
 	for (uint8_t i = 0; i < sizeof key; i++)
 		key[i] = i;
 	channel_secret_derive(key, 0x1234abcd, "demo", &secret);
@@ -127,12 +121,11 @@ static void test_keys(void **state)
 	assert_string_equal(identity, "hf1:1234abcd:node1:node2");
 }
 
-static void test_inbound_slots(void **state)
+TEST(inbound_slots)
 {
 	uint8_t open[NODES_MAX] = {0};
 	unsigned int all = 0;
 
-	(void)state;
 	/* One that takes all it can leaves two for each of the others. */
 	for (unsigned int node = 1; node < NODES_MAX; node++)
 		while (slots_inbound(open, NODES_MAX, 0, (uint8_t)node) && all < 1000) {
@@ -150,7 +143,7 @@ static void test_inbound_slots(void **state)
 	assert_true(slots_inbound(open, 3, 0, 2));
 }
 
-static void test_client_slots(void **state)
+TEST(client_slots)
 {
 	static const struct {
 		struct client_counts counts;
@@ -170,19 +163,17 @@ static void test_client_slots(void **state)
 		{{64, 55, 9, 28}, {0, 1, CTL_ACCESS_ADMIN, false}, false},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
 		assert_int_equal(slots_client(&rows[i].counts, &rows[i].peer), rows[i].ok);
 }
 
 /* Bytes come out as they went in, whatever the pieces, and never more than its size. */
-static void test_queue(void **state)
+TEST(queue)
 {
 	struct queue q;
 	uint8_t in = 0, out = 0;
 	size_t room, total = 0;
 
-	(void)state;
 	assert_int_equal(queue_new(&q), 0);
 	for (unsigned int i = 0; total < 4 * CHANNEL_QUEUE_BYTES; i++) {
 		char *to = queue_room(&q, &room);
@@ -199,16 +190,4 @@ static void test_queue(void **state)
 		total += n;
 	}
 	queue_free(&q);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_target_line),   cmocka_unit_test(test_open_line),
-		cmocka_unit_test(test_answer_line),   cmocka_unit_test(test_keys),
-		cmocka_unit_test(test_inbound_slots), cmocka_unit_test(test_client_slots),
-		cmocka_unit_test(test_queue),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,9 +5,8 @@
 
 #include <limits.h>
 
-static void test_usage(void **state)
+TEST(usage)
 {
-	(void)state;
 	expect("", CLI_USAGE, NULL, "Usage: holdfast COMMAND");
 	expect("--help", CLI_OK, "group move NAME [NODE]", NULL);
 	expect("help", CLI_OK, "group move NAME [NODE]", NULL);
@@ -70,14 +69,13 @@ static void test_usage(void **state)
 }
 
 /* Every command and option is in the manual and in all completions. */
-static void test_documents(void **state)
+TEST(documents)
 {
 	static const char *const files[] = {
 		"docs/man/holdfast.8", "packaging/completions/holdfast.bash",
 		"packaging/completions/_holdfast", "packaging/completions/holdfast.fish"};
 	static char text[65536], plain[65536], word[64];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++) {
 		FILE *f = fopen(files[i], "r");
 		size_t n, m = 0;
@@ -109,7 +107,7 @@ static void test_documents(void **state)
 	}
 }
 
-static void test_bash_completion(void **state)
+TEST(bash_completion)
 {
 	static const struct {
 		const char *words, *reply;
@@ -148,7 +146,6 @@ static void test_bash_completion(void **state)
 		{"holdfast disk init --name a --f", "--force\n"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
 		char command[1024], got[256] = "";
 		FILE *f;
@@ -173,11 +170,10 @@ static void test_bash_completion(void **state)
 	}
 }
 
-static void test_no_agent(void **state)
+TEST(no_agent)
 {
 	json_t *json;
 
-	(void)state;
 	agent_stop();
 	expect("status", CLI_NO_AGENT, NULL, "holdfastd not reachable at /tmp/test_cli");
 	expect("status", CLI_NO_AGENT, NULL, "To start it: systemctl start holdfast");
@@ -277,12 +273,11 @@ static void check_disk(void)
 	unlink(program);
 }
 
-static void test_tool(void **state)
+TEST(tool)
 {
 	char self[PATH_MAX] = "", program[160], tool[160], command[PATH_MAX + 200], text[512];
 	FILE *f;
 
-	(void)state;
 	assert_true(readlink("/proc/self/exe", self, sizeof(self) - 1) > 0);
 	*strrchr(self, '/') = '\0';
 	snprintf(program, sizeof(program), "%s/holdfast", directory);
@@ -320,13 +315,12 @@ static void test_tool(void **state)
 	unlink(program);
 }
 
-static void test_keygen(void **state)
+TEST(keygen)
 {
 	char file[160], line[256];
 	struct stat st;
 	json_t *json;
 
-	(void)state;
 	snprintf(file, sizeof(file), "%s/key", directory);
 	snprintf(line, sizeof(line), "keygen %s", file);
 	expect(line, CLI_OK, "key written", NULL);
@@ -342,12 +336,11 @@ static void test_keygen(void **state)
 }
 
 /* A usual configuration is one message; whatever is in it, none is too long. */
-static void test_parts_of_a_text(void **state)
+TEST(parts_of_a_text)
 {
 	static const char *const fill[] = {"a", "\n", "\"", "\x01", "\xc3\xa4", "\xf0\x9f\x98\x80"};
 	static char text[2 * CTL_MESSAGE_MAX + 1];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof fill / sizeof *fill; i++) {
 		size_t one = strlen(fill[i]), n = 0, part;
 		char *json;
@@ -372,12 +365,5 @@ static void test_parts_of_a_text(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_parts_of_a_text), cmocka_unit_test(test_usage),
-		cmocka_unit_test(test_documents),	cmocka_unit_test(test_bash_completion),
-		cmocka_unit_test(test_no_agent),	cmocka_unit_test(test_tool),
-		cmocka_unit_test(test_keygen),
-	};
-
-	return cmocka_run_group_tests(tests, prepare, clean);
+	return tests_run(prepare, clean);
 }

@@ -7,11 +7,10 @@
 
 #define NOBODY 65534
 
-static void test_changes(void **state)
+TEST(changes)
 {
 	json_t *json;
 
-	(void)state;
 	agent_start("healthy");
 	expect("group start web", CLI_OK, "group web: accepted by the cluster\n", NULL);
 	expect("group start web beta", CLI_OK, "group web: accepted", NULL);
@@ -33,11 +32,10 @@ static void test_changes(void **state)
 	json_decref(json);
 }
 
-static void test_operations(void **state)
+TEST(operations)
 {
 	json_t *json;
 
-	(void)state;
 	agent_start("monitors");
 	expect("cluster start", CLI_OK, "cluster: accepted by the cluster\n", NULL);
 	expect("cluster suspend --wait", CLI_OK, "cluster: done\n", NULL);
@@ -63,11 +61,10 @@ static void test_operations(void **state)
 	json_decref(json);
 }
 
-static void test_ratio(void **state)
+TEST(ratio)
 {
 	json_t *json;
 
-	(void)state;
 	agent_start("healthy");
 	expect("toratio show", CLI_OK,
 	       "present toratio : 1\ntimeout         : 1000 ms\nlease           : 1200 ms\n", NULL);
@@ -90,11 +87,10 @@ static void test_ratio(void **state)
 	expect("toratio reset", CLI_OK, "timeout ratio: {}\n", NULL);
 }
 
-static void test_wait(void **state)
+TEST(wait)
 {
 	json_t *json;
 
-	(void)state;
 	agent_start("healthy");
 	expect("group start web --wait", CLI_OK,
 	       "group web: accepted by the cluster\ngroup web: starting fip1\ngroup web: done\n",
@@ -116,9 +112,8 @@ static void test_wait(void **state)
 	json_decref(json);
 }
 
-static void test_confirmation(void **state)
+TEST(confirmation)
 {
-	(void)state;
 	agent_start("stopped");
 	expect("server stop alpha", CLI_OK, "node alpha: accepted", NULL); /* it runs nothing */
 	agent_start("node-down");
@@ -166,9 +161,8 @@ static void answer_on_terminal(const char *line, const char *answer, enum cli_ex
 	close(master);
 }
 
-static void test_confirmation_on_terminal(void **state)
+TEST(confirmation_on_terminal)
 {
-	(void)state;
 	agent_start("node-down");
 	answer_on_terminal("server stop beta", "y\n", CLI_OK,
 			   "node beta: accepted by the cluster\n",
@@ -187,12 +181,11 @@ static void test_confirmation_on_terminal(void **state)
 			   "Cycle the power of node beta? [y/N] ");
 }
 
-static void test_permission(void **state)
+TEST(permission)
 {
 	int status;
 	pid_t pid;
 
-	(void)state;
 	if (geteuid() != 0)
 		skip();
 	agent_start("healthy");
@@ -222,15 +215,5 @@ static void test_permission(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_changes),
-		cmocka_unit_test(test_operations),
-		cmocka_unit_test(test_ratio),
-		cmocka_unit_test(test_wait),
-		cmocka_unit_test(test_confirmation),
-		cmocka_unit_test(test_confirmation_on_terminal),
-		cmocka_unit_test(test_permission),
-	};
-
-	return cmocka_run_group_tests(tests, prepare, clean);
+	return tests_run(prepare, clean);
 }

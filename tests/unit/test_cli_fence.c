@@ -2,11 +2,10 @@
 /* The commands of fencing. */
 #include "tests/unit/cli_world.h"
 
-static void test_fence_status(void **state)
+TEST(fence_status)
 {
 	json_t *json;
 
-	(void)state;
 	agent_start("healthy");
 	expect("fence status", CLI_OK, "    beta ............: Normal  ", NULL);
 	expect("fence status nope", CLI_FAILED, NULL, "there is no node 'nope'");
@@ -39,11 +38,10 @@ static void test_fence_status(void **state)
 	expect("fence off beta", CLI_NO_AGENT, NULL, "holdfastd not reachable");
 }
 
-static void test_fence_orders(void **state)
+TEST(fence_orders)
 {
 	json_t *json;
 
-	(void)state;
 	agent_start("node-down");
 	/* What will happen is said, and nothing is done without a yes. */
 	expect("fence off beta", CLI_USAGE, NULL,
@@ -75,11 +73,10 @@ static void test_fence_orders(void **state)
 	json_decref(json);
 }
 
-static void test_fence_test(void **state)
+TEST(fence_test)
 {
 	json_t *json;
 
-	(void)state;
 	agent_start("healthy");
 	expect("fence test beta", CLI_OK, "beta: Normal, all devices answer (3.20 s)\n", NULL);
 	expect("fence test gamma", CLI_FAILED, "gamma: level 1", "gamma: failed: bmc: reads on");
@@ -91,11 +88,10 @@ static void test_fence_test(void **state)
 	expect("fence test --timeout 50ms", CLI_FAILED, "beta: Normal", "gamma: failed");
 }
 
-static void test_fence_confirm(void **state)
+TEST(fence_confirm)
 {
 	json_t *json;
 
-	(void)state;
 	agent_start("healthy");
 	expect("fence confirm beta", CLI_USAGE, NULL, "look at the machine, its power strip");
 	expect("fence confirm beta", CLI_USAGE, NULL,
@@ -119,12 +115,5 @@ static void test_fence_confirm(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_fence_status),
-		cmocka_unit_test(test_fence_orders),
-		cmocka_unit_test(test_fence_test),
-		cmocka_unit_test(test_fence_confirm),
-	};
-
-	return cmocka_run_group_tests(tests, prepare, clean);
+	return tests_run(prepare, clean);
 }

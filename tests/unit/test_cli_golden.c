@@ -5,14 +5,12 @@
  * read the difference line by line.
  */
 #include "cli/render.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define FOLDER "tests/golden/cli"
 

@@ -3,14 +3,12 @@
 #include "include/status.h"
 #include "cli/render.h"
 #include "cli/text.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 typedef void (*render_function)(const struct render *render, const json_t *status);
 
@@ -59,12 +57,11 @@ static json_t *captured_status(const char *more_groups)
 }
 
 /* As captured, with this product's heartbeat in the place of the kernel mode one. */
-static void test_summary_layout(void **state)
+TEST(summary_layout)
 {
 	json_t *status = captured_status("");
 	char *text = print(render_summary, status, false, false);
 
-	(void)state;
 	assert_string_equal(
 		text, " ========================  CLUSTER STATUS  ===========================\n"
 		      "  Cluster : cluster-x600\n"
@@ -84,7 +81,7 @@ static void test_summary_layout(void **state)
 	json_decref(status);
 }
 
-static void test_group_map_layout(void **state)
+TEST(group_map_layout)
 {
 	json_t *status = captured_status(",{\"name\":\"failover2\",\"status\":\"Online\","
 					 "\"current\":\"117rhel94\",\"resources\":[]},"
@@ -92,7 +89,6 @@ static void test_group_map_layout(void **state)
 					 "\"current\":null,\"owner\":\"117rhel94\"}");
 	char *text = print(render_groups, status, false, false);
 
-	(void)state;
 	assert_string_equal(
 		text, " ======================  GROUPMAP INFORMATION  =======================\n"
 		      "  Cluster : cluster-x600\n"
@@ -107,12 +103,11 @@ static void test_group_map_layout(void **state)
 	json_decref(status);
 }
 
-static void test_info_layout(void **state)
+TEST(info_layout)
 {
 	json_t *status = captured_status("");
 	char *text = print(render_info, status, false, false);
 
-	(void)state;
 	assert_non_null(strstr(
 		text,
 		" [HB0 : lanhb1]\n"
@@ -124,7 +119,7 @@ static void test_info_layout(void **state)
 	json_decref(status);
 }
 
-static void test_heartbeat_map_layout(void **state)
+TEST(heartbeat_map_layout)
 {
 	json_t *status =
 		parse("{\"cluster\":\"cluster\",\"servers\":["
@@ -135,7 +130,6 @@ static void test_heartbeat_map_layout(void **state)
 		      "{\"link\":0,\"status\":\"Normal\"},{\"link\":1,\"status\":\"Error\"}]}]}");
 	char *text = print(render_heartbeats, status, false, false);
 
-	(void)state;
 	assert_string_equal(
 		text, " ================== HEARTBEAT RESOURCE STATUS ====================\n"
 		      "  Cluster : cluster\n"
@@ -161,7 +155,7 @@ static void test_heartbeat_map_layout(void **state)
 	json_decref(status);
 }
 
-static void test_names_are_cut(void **state)
+TEST(names_are_cut)
 {
 	json_t *status =
 		parse("{\"servers\":[{\"name\":\"0123456789abcdefg\",\"status\":\"Online\"}],"
@@ -169,7 +163,6 @@ static void test_names_are_cut(void **state)
 		      "\"resources\":[\"0123456789abcde\"]}]}");
 	char *text = print(render_summary, status, false, false);
 
-	(void)state;
 	assert_non_null(strstr(text, "\n    container-recove : Online           \n"));
 	assert_non_null(strstr(text, "\n    0123456789abcdef : Online           \n"));
 	assert_non_null(strstr(text, "\n      0123456789abcd : Unknown          \n"));
@@ -196,13 +189,12 @@ static void strip_colors(char *text)
 }
 
 /* Colours change nothing else: not one column moves. */
-static void test_colors(void **state)
+TEST(colors)
 {
 	static const render_function all[] = {render_verdict,	 render_summary,  render_groups,
 					      render_heartbeats, render_monitors, render_info};
 	json_t *status = captured_status("");
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
 		char *plain = print(all[i], status, false, false);
 		char *color = print(all[i], status, true, false);
@@ -218,14 +210,13 @@ static void test_colors(void **state)
 	json_decref(status);
 }
 
-static void test_status_words(void **state)
+TEST(status_words)
 {
 	static const char *const words[] = {"Unknown",	       "Normal",	 "Caution",
 					    "Error",	       "Unused",	 "Suspend",
 					    "Online",	       "Offline",	 "Online Pending",
 					    "Offline Pending", "Online Failure", "Offline Failure"};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++)
 		assert_string_equal(render_status_word(words[i]), words[i]);
 	assert_string_equal(render_status_word("online"), "Unknown");
@@ -245,9 +236,8 @@ static void first_line(const char *status_text, const char *expected)
 	json_decref(status);
 }
 
-static void test_verdict(void **state)
+TEST(verdict)
 {
-	(void)state;
 	first_line("{\"verdict\":{\"level\":\"healthy\",\"text\":\"all is well\"}}",
 		   "healthy: all is well");
 	first_line("{\"verdict\":{\"level\":\"degraded\",\"text\":\"Degraded: one is down\"}}",
@@ -319,9 +309,8 @@ static json_t *heartbeat_status_of(const struct heartbeat_case *c)
 	return json_pack("{s:o}", "servers", servers);
 }
 
-static void test_heartbeats(void **state)
+TEST(heartbeats)
 {
-	(void)state;
 	for (size_t k = 0; k < sizeof(heartbeat_cases) / sizeof(*heartbeat_cases); k++) {
 		const struct heartbeat_case *c = &heartbeat_cases[k];
 		json_t *status = heartbeat_status_of(c);
@@ -376,9 +365,8 @@ static char *shown(const char *s, void (*put)(FILE *f, const char *s))
 	return text;
 }
 
-static void test_text(void **state)
+TEST(text)
 {
-	(void)state;
 	for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
 		char *got = shown(texts[i].text, text_put);
 
@@ -398,11 +386,10 @@ static void put_column(FILE *f, const char *s)
 	text_put_column(f, s, 6, 8);
 }
 
-static void test_text_forms(void **state)
+TEST(text_forms)
 {
 	char *got = shown("a\n\tb\r\x1b", put_lines);
 
-	(void)state;
 	assert_string_equal(got, "a\n\tb\\x0d\\x1b");
 	free(got);
 	/* An escape is shown whole or not at all. */
@@ -415,18 +402,4 @@ static void test_text_forms(void **state)
 	got = shown("abcdefghijk", put_column);
 	assert_string_equal(got, "abcdef  ");
 	free(got);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_summary_layout), cmocka_unit_test(test_group_map_layout),
-		cmocka_unit_test(test_info_layout),    cmocka_unit_test(test_heartbeat_map_layout),
-		cmocka_unit_test(test_names_are_cut),  cmocka_unit_test(test_colors),
-		cmocka_unit_test(test_status_words),   cmocka_unit_test(test_verdict),
-		cmocka_unit_test(test_heartbeats),     cmocka_unit_test(test_text),
-		cmocka_unit_test(test_text_forms),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

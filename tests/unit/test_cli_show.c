@@ -3,7 +3,7 @@
 #include "cli/tool.h"
 #include "tests/unit/cli_world.h"
 
-static void test_status_exit(void **state)
+TEST(status_exit)
 {
 	static const struct {
 		const char *fixture;
@@ -17,7 +17,6 @@ static void test_status_exit(void **state)
 		{"hostile", CLI_UNSAFE, "\\x1b[31mhealthy"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
 		struct result r;
 
@@ -32,7 +31,7 @@ static void test_status_exit(void **state)
 	}
 }
 
-static void test_status_views(void **state)
+TEST(status_views)
 {
 	static const struct {
 		const char *line, *begin;
@@ -46,7 +45,6 @@ static void test_status_views(void **state)
 	};
 	json_t *json, *want;
 
-	(void)state;
 	agent_start("healthy");
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
 		struct result r = run(cases[i].line);
@@ -83,11 +81,10 @@ static void test_status_views(void **state)
 	json_decref(want);
 }
 
-static void test_lists(void **state)
+TEST(lists)
 {
 	json_t *json;
 
-	(void)state;
 	agent_start("healthy");
 	expect("group list", CLI_OK,
 	       "NAME       STATUS  CURRENT  WANTED  SERVERS\n"
@@ -135,12 +132,11 @@ static void expect_lines(const char *line, size_t n, const char *begin)
 	done(&r);
 }
 
-static void test_events(void **state)
+TEST(events)
 {
 	json_t *json;
 	struct result r;
 
-	(void)state;
 	agent_start("healthy");
 	expect_lines(
 		"events", 25,
@@ -175,11 +171,10 @@ static void test_events(void **state)
 	done(&r);
 }
 
-static void test_explain(void **state)
+TEST(explain)
 {
 	json_t *json;
 
-	(void)state;
 	agent_start("healthy");
 	expect("explain", CLI_OK,
 	       "2024-11-23 22:13:20  the last failover\n  - beat 17 of beta\n\n"
@@ -207,9 +202,8 @@ static void test_explain(void **state)
 	json_decref(json);
 }
 
-static void test_config_show(void **state)
+TEST(config_show)
 {
-	(void)state;
 	agent_start("healthy");
 	expect("config show", CLI_OK, "a = 1;\n\tb = \"\\x1b\";\n", NULL);
 }
@@ -263,12 +257,11 @@ static void end_watch(pid_t pid, int fd)
 }
 
 /* It goes on over restarts of the agent. */
-static void test_watch(void **state)
+TEST(watch)
 {
 	pid_t pid;
 	int fd;
 
-	(void)state;
 	agent_start("healthy");
 	pid = start_watch(NULL, &fd);
 	read_until(fd, "healthy: both groups");
@@ -287,9 +280,8 @@ static void test_watch(void **state)
 }
 
 /* An agent that takes the call and never answers is not reachable either. */
-static void test_hanging_agent(void **state)
+TEST(hanging_agent)
 {
-	(void)state;
 	agent_start("healthy");
 	assert_int_equal(kill(agent, SIGSTOP), 0);
 	expect("status", CLI_NO_AGENT, NULL, "no answer from holdfastd in time");
@@ -297,7 +289,7 @@ static void test_hanging_agent(void **state)
 }
 
 /* By the better link of each node, and only after a week. */
-static void test_advice(void **state)
+TEST(advice)
 {
 	static const struct {
 		json_int_t days, gap_us;
@@ -310,7 +302,6 @@ static void test_advice(void **state)
 		{6, 31000, ""},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		json_t *status = json_pack("{s:i, s:[{s:b}, {s:[{s:I, s:I}, {s:I, s:I}]}]}",
 					   "timeout_us", 300000, "servers", "self", 1, "links",
@@ -332,13 +323,5 @@ static void test_advice(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_status_exit),   cmocka_unit_test(test_status_views),
-		cmocka_unit_test(test_advice),	      cmocka_unit_test(test_lists),
-		cmocka_unit_test(test_events),	      cmocka_unit_test(test_explain),
-		cmocka_unit_test(test_config_show),   cmocka_unit_test(test_watch),
-		cmocka_unit_test(test_hanging_agent),
-	};
-
-	return cmocka_run_group_tests(tests, prepare, clean);
+	return tests_run(prepare, clean);
 }

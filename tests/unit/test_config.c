@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Loading, deriving, ordering, hashing. What is said about bad files: test_config_golden. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "config/internal.h"
 #include "include/resource.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <string.h>
@@ -75,11 +72,10 @@ static bool reported(const char *words)
 
 /* ---- timing ---- */
 
-static void test_derive_values(void **state)
+TEST(derive_values)
 {
 	struct timing_config t = {.detection_us = 30000};
 
-	(void)state;
 	config_derive_timing(&t);
 	assert_int_equal(t.interval_us, 10000);
 	assert_int_equal(t.timeout_us, 30000);
@@ -117,22 +113,20 @@ static void test_derive_values(void **state)
 	assert_int_equal(t.quarantine_max_us, 18000000000);
 }
 
-static void test_derive_keeps_what_is_set(void **state)
+TEST(derive_keeps_what_is_set)
 {
 	const struct timing_config set = {{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14}, 15};
 	struct timing_config t = set;
 
-	(void)state;
 	config_derive_timing(&t);
 	assert_memory_equal(&t, &set, sizeof t);
 }
 
 /* Whatever the one number is, what follows from it fits together and is within the keys' ranges. */
-static void test_derive_always_fits(void **state)
+TEST(derive_always_fits)
 {
 	struct config *config = load(CLUSTER "nodes = ( { name = \"n1\"; } );\n");
 
-	(void)state;
 	for (uint64_t d = 30000; d <= 600000000; d += d / 50 + 7) {
 		const struct config_key *key;
 
@@ -154,12 +148,11 @@ static void test_derive_always_fits(void **state)
 	config_free(config);
 }
 
-static void test_defaults_agree(void **state)
+TEST(defaults_agree)
 {
 	struct config *config = load(CLUSTER "nodes = ( { name = \"n1\"; } );\n");
 	struct timing_config derived = {.detection_us = 250000};
 
-	(void)state;
 	config_derive_timing(&derived);
 	assert_memory_equal(&config->timing, &derived, sizeof derived);
 	assert_int_equal(config->port, 7410);
@@ -197,9 +190,8 @@ static void expect_detection(const char *text, uint64_t us)
 	" ); } );\n"
 
 /* Short only where a failover that was not needed costs little. */
-static void test_usual_detection(void **state)
+TEST(usual_detection)
 {
-	(void)state;
 	expect_detection(WITH("", ADDRESS), 250000);
 	expect_detection(WITH("", ADDRESS ", " PROGRAM), 1000000);
 	expect_detection(WITH("kernel_support = \"off\";", ADDRESS), 1000000);
@@ -210,13 +202,12 @@ static void test_usual_detection(void **state)
 }
 
 /* The budget, by hand: what is counted twice or forgotten would show here. */
-static void test_times(void **state)
+TEST(times)
 {
 	struct config *config = load(CLUSTER NODES GROUPS);
 	struct config_times times;
 	bool programs;
 
-	(void)state;
 	config_times(config, &times);
 	assert_int_equal(times.detection.best_us, 900000);
 	assert_int_equal(times.detection.typical_us, 950000);
@@ -236,11 +227,10 @@ static void test_times(void **state)
 
 /* ---- content ---- */
 
-static void test_resources_sorted(void **state)
+TEST(resources_sorted)
 {
 	struct config *config = load(CLUSTER NODES GROUPS);
 
-	(void)state;
 	assert_int_equal(config->n_resources, 4);
 	assert_string_equal(config->resources[0].name, "early");
 	assert_string_equal(config->resources[1].name, "late");
@@ -251,13 +241,12 @@ static void test_resources_sorted(void **state)
 	config_free(config);
 }
 
-static void test_find(void **state)
+TEST(find)
 {
 	struct config *config = load(CLUSTER NODES GROUPS);
 	struct event_names names;
 	char address[INET6_ADDRSTRLEN];
 
-	(void)state;
 	assert_int_equal(config_find_node(config, "n2"), 1);
 	assert_int_equal(config_find_node(config, "n"), -ENOENT);
 	assert_int_equal(config_find_group(config, "g2"), 1);
@@ -272,12 +261,11 @@ static void test_find(void **state)
 	config_free(config);
 }
 
-static void test_to_core(void **state)
+TEST(to_core)
 {
 	struct config *config = load(CLUSTER NODES GROUPS);
 	static struct core_config core;
 
-	(void)state;
 	memset(&core, 0xff, sizeof core);
 	config_to_core(config, 2, &core);
 	assert_int_equal(core.n_nodes, 4);
@@ -310,12 +298,11 @@ static void test_to_core(void **state)
 	config_free(config);
 }
 
-static void test_monitors_to_core(void **state)
+TEST(monitors_to_core)
 {
 	struct config *config = load(CLUSTER NODES GROUPS MONITORS);
 	static struct core_config core;
 
-	(void)state;
 	config_to_core(config, 0, &core);
 	assert_true(core.objects_hash == config->objects_hash && core.objects_hash != 0);
 	assert_int_equal(core.n_monitors, 3);
@@ -348,13 +335,12 @@ static void test_monitors_to_core(void **state)
 	config_free(config);
 }
 
-static void test_gates(void **state)
+TEST(gates)
 {
 	static const char *const values[] = {"false", "true", "\"prefer\""};
 	static struct core_config core;
 	char text[2048];
 
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++) {
 		(void)snprintf(text, sizeof text,
 			       CLUSTER NODES "monitors = ( { type = \"ping\"; name = \"m\"; "
@@ -369,7 +355,7 @@ static void test_gates(void **state)
 	}
 }
 
-static void test_mount_point(void **state)
+TEST(mount_point)
 {
 	struct config *config =
 		load(CLUSTER NODES "groups = ( { name = \"g\"; accept_split_brain_risk = true; "
@@ -378,7 +364,6 @@ static void test_mount_point(void **state)
 				   "  { type = \"fip\"; name = \"ip\"; "
 				   "address = \"10.0.0.9/24\"; } ); } );");
 
-	(void)state;
 	assert_string_equal(
 		config_mount_point(&config->resources[config_find_resource(config, "d")]),
 		"/srv/d");
@@ -386,14 +371,13 @@ static void test_mount_point(void **state)
 	config_free(config);
 }
 
-static void test_groups_to_core(void **state)
+TEST(groups_to_core)
 {
 	struct config *config = load(CLUSTER NODES WAITING);
 	static struct core_config core;
 	const struct core_group_config *a = &core.groups[0];
 	const struct core_resource_config *u = &core.resources[0];
 
-	(void)state;
 	config_to_core(config, 0, &core);
 	assert_true(a->failover_manual && a->failback && a->start_same_node);
 	assert_true(a->start_wait_continue);
@@ -424,7 +408,7 @@ static void test_groups_to_core(void **state)
 }
 
 /* As many as there may be: names distinct, and each its own. */
-static void test_many_monitors(void **state)
+TEST(many_monitors)
 {
 	static struct core_config core;
 	struct config *config;
@@ -432,7 +416,6 @@ static void test_many_monitors(void **state)
 	size_t size;
 	FILE *out = open_memstream(&text, &size);
 
-	(void)state;
 	assert_non_null(out);
 	fprintf(out, "%s%s%smonitors = (\n", CLUSTER, NODES, GROUPS);
 	for (unsigned int i = 0; i < MONITORS_MAX; i++)
@@ -457,11 +440,10 @@ static void test_many_monitors(void **state)
 }
 
 /* The kernel enforces what addresses need, unless it is told not to; programs it cannot. */
-static void test_unenforced(void **state)
+TEST(unenforced)
 {
 	struct config *config = load(CLUSTER NODES GROUPS);
 
-	(void)state;
 	assert_false(config_group_unenforced(config, 0)); /* one node: nobody takes it over */
 	assert_false(config_group_needs_kernel(config, 0));
 	assert_false(config_group_unenforced(config, 1));
@@ -481,11 +463,10 @@ static void test_unenforced(void **state)
 }
 
 /* The public check sees all parts, in a struct that no parser made. */
-static void test_check_pure(void **state)
+TEST(check_pure)
 {
 	struct config *config = load(CLUSTER NODES GROUPS);
 
-	(void)state;
 	config->timing.lease_us = 1;
 	config->takeover = TAKEOVER_FENCE;
 	memcpy(config->groups[1].name, "g1", 3);
@@ -524,7 +505,7 @@ static void expect_hashes(const char *text, const struct hashes *base, int expec
 	assert_int_equal(got.objects != base->objects, expect == OBJECTS_DIFFER);
 }
 
-static void test_hashes(void **state)
+TEST(hashes)
 {
 	static const struct {
 		const char *text;
@@ -564,7 +545,6 @@ static void test_hashes(void **state)
 	};
 	struct hashes base = hashes_of(CLUSTER NODES GROUPS);
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
 		expect_hashes(rows[i].text, &base, rows[i].expect);
 	for (size_t i = 0; i < sizeof edits / sizeof *edits; i++) {
@@ -580,14 +560,13 @@ static void test_hashes(void **state)
 }
 
 /* A key that a later version has besides has its default there: it must not show in the hash. */
-static void test_defaults_are_not_hashed(void **state)
+TEST(defaults_are_not_hashed)
 {
 	static const char set[] = CLUSTER NODES GROUPS MONITORS;
 	struct config *config = load(set);
 	const struct config_key *key;
 	const void *object;
 
-	(void)state;
 	for (int section = 0; section < CONFIG_SECTION_COUNT_; section++) {
 		for (size_t i = 0; (object = config_object(config, section, i)); i++) {
 			for (key = NULL; (key = config_key_next(section, object, key));) {
@@ -611,9 +590,8 @@ static void test_defaults_are_not_hashed(void **state)
 
 /* ---- reports ---- */
 
-static void test_report_bounds(void **state)
+TEST(report_bounds)
 {
-	(void)state;
 	memset(&report, 0, sizeof report);
 	for (unsigned int i = 0; i < CONFIG_PROBLEMS_MAX + 5; i++)
 		config_report_error(&report, 100 - i, "%0999d\x1b", 1);
@@ -632,12 +610,11 @@ static void test_report_bounds(void **state)
 	assert_int_equal(report.errors, 0);
 }
 
-static void test_size_limit(void **state)
+TEST(size_limit)
 {
 	char *text = malloc(CONFIG_FILE_MAX + 2);
 	struct config *config = NULL;
 
-	(void)state;
 	assert_non_null(text);
 	memset(text, '\n', CONFIG_FILE_MAX + 1);
 	text[CONFIG_FILE_MAX + 1] = '\0';
@@ -649,32 +626,4 @@ static void test_size_limit(void **state)
 	assert_true(reported("key \"nodes\" is missing")); /* it was read */
 	assert_null(config);
 	free(text);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_derive_values),
-		cmocka_unit_test(test_derive_keeps_what_is_set),
-		cmocka_unit_test(test_derive_always_fits),
-		cmocka_unit_test(test_defaults_agree),
-		cmocka_unit_test(test_usual_detection),
-		cmocka_unit_test(test_times),
-		cmocka_unit_test(test_resources_sorted),
-		cmocka_unit_test(test_find),
-		cmocka_unit_test(test_to_core),
-		cmocka_unit_test(test_monitors_to_core),
-		cmocka_unit_test(test_gates),
-		cmocka_unit_test(test_mount_point),
-		cmocka_unit_test(test_groups_to_core),
-		cmocka_unit_test(test_many_monitors),
-		cmocka_unit_test(test_unenforced),
-		cmocka_unit_test(test_check_pure),
-		cmocka_unit_test(test_hashes),
-		cmocka_unit_test(test_defaults_are_not_hashed),
-		cmocka_unit_test(test_report_bounds),
-		cmocka_unit_test(test_size_limit),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Differences of two configurations, groups that must stop, reasons for a restart, own paths. */
 #include "include/config.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define CLUSTER		     "cluster = { name = \"c\"; detection_time = \"1s\"; };\n"
 #define AGENT		     "agent = { key_file = \"/etc/holdfast/key\"; };\n"
@@ -40,7 +38,7 @@ static struct config *load(const char *text)
 	return config;
 }
 
-static void test_differences(void **state)
+TEST(differences)
 {
 	static const struct {
 		const char *from, *to, *expected;
@@ -80,7 +78,6 @@ static void test_differences(void **state)
 		 "cluster: quarantine: \"30s\" -> \"1m\"\n"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		struct config *from = load(rows[i].from), *to = load(rows[i].to);
 		char *text = config_differences(from, to);
@@ -92,13 +89,12 @@ static void test_differences(void **state)
 	}
 }
 
-static void test_added(void **state)
+TEST(added)
 {
 	struct config *from = load(CLUSTER AGENT NODES GROUPS(GROUP("web", "", FIP("ip", ""))));
 	struct config *to = load(BASE);
 	char *text = config_differences(from, to);
 
-	(void)state;
 	assert_non_null(strstr(text, "resource app of group web added: type = \"exec\"; "));
 	assert_non_null(strstr(text, "start = [ \"/bin/a\" ]"));
 	assert_null(strstr(text, "name = "));
@@ -109,14 +105,13 @@ static void test_added(void **state)
 }
 
 /* However different they are, the text stays bounded, and says how much is left out. */
-static void test_many(void **state)
+TEST(many)
 {
 	struct config *from = load(CLUSTER AGENT NODES), *to;
 	char *text = NULL, *differences;
 	size_t size, lines = 0;
 	FILE *out = open_memstream(&text, &size);
 
-	(void)state;
 	(void)fputs(CLUSTER AGENT NODES "groups = ( ", out);
 	for (int g = 0; g < 16; g++) {
 		(void)fprintf(out,
@@ -148,7 +143,7 @@ static void test_many(void **state)
 	config_free(to);
 }
 
-static void test_affected(void **state)
+TEST(affected)
 {
 #define TWO(web, other) \
 	CLUSTER AGENT NODES GROUPS(GROUP("web", "", web) ", " GROUP("db", "", other))
@@ -189,7 +184,6 @@ static void test_affected(void **state)
 		 CLUSTER AGENT NODES GROUPS(GROUP("db", "", EXEC("app", ""))), 1, 0},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		struct config *from = load(rows[i].from), *to = load(rows[i].to);
 		uint8_t affected[GROUPS_MAX / 8];
@@ -203,7 +197,7 @@ static void test_affected(void **state)
 	}
 }
 
-static void test_restart(void **state)
+TEST(restart)
 {
 	static const struct {
 		const char *to, *expected;
@@ -228,7 +222,6 @@ static void test_restart(void **state)
 	};
 	struct config *from = load(BASE);
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		struct config *to = load(rows[i].to);
 		char *text = config_restart_reasons(from, to, false);
@@ -249,7 +242,7 @@ static void test_restart(void **state)
 
 /* Whose stop program is mended is the same thing still; another unit is not: to stop that one does
  * not stop the first. */
-static void test_fate(void **state)
+TEST(fate)
 {
 	static const struct {
 		const char *from, *to;
@@ -271,7 +264,6 @@ static void test_fate(void **state)
 		 ONE("type = \"fip\"; address = \"10.0.0.99/24\";"), CONFIG_REMOVES},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		struct config *from = load(rows[i].from), *to = load(rows[i].to);
 
@@ -282,7 +274,7 @@ static void test_fate(void **state)
 }
 
 /* The gateway has another address now: nothing stops for that. */
-static void test_arbiter(void **state)
+TEST(arbiter)
 {
 	struct config *from = load(TWO_NODES("\"10.0.0.254\"")),
 		      *to = load(TWO_NODES("[ \"10.0.0.253\", \"fd00::fe\" ]"));
@@ -290,7 +282,6 @@ static void test_arbiter(void **state)
 	     *differences = config_differences(from, to);
 	uint8_t affected[GROUPS_MAX / 8];
 
-	(void)state;
 	assert_string_equal(text, "");
 	assert_string_equal(differences, "cluster: arbiter: [ \"10.0.0.254\" ] -> "
 					 "[ \"10.0.0.253\", \"fd00::fe\" ]\n");
@@ -309,7 +300,7 @@ static void test_arbiter(void **state)
 #define PAIR	 "nodes = ( " NODE("n1", "10.0.0.1", "") ", " NODE("n2", "10.0.0.2", "") " );\n"
 
 /* Which disk it is changes only at rest; its time limit at any time. */
-static void test_quorum_disk(void **state)
+TEST(quorum_disk)
 {
 	static const struct {
 		const char *from, *to, *reasons, *differences;
@@ -321,7 +312,6 @@ static void test_quorum_disk(void **state)
 		 "quorum_disk: id: \"0123456789abcdef\" -> \"fedcba9876543210\"\n"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char from_text[1024], to_text[1024];
 		struct config *from, *to;
@@ -343,7 +333,7 @@ static void test_quorum_disk(void **state)
 }
 
 /* Each node keeps its own name of a disk, but not the disk. */
-static void test_keep_disk(void **state)
+TEST(keep_disk)
 {
 	struct config *own = load(CLUSTER AGENT PAIR DISK("/dev/a", ONE_DISK, ""));
 	struct config *same = load(CLUSTER AGENT PAIR DISK("/dev/b", ONE_DISK, ""));
@@ -351,7 +341,6 @@ static void test_keep_disk(void **state)
 	struct config *none = load(CLUSTER AGENT NODES);
 	char *differences = config_differences(own, same);
 
-	(void)state;
 	assert_string_equal(differences, "");
 	assert_int_equal(own->hash, same->hash);
 	assert_int_equal(own->safety_hash, same->safety_hash);
@@ -369,7 +358,7 @@ static void test_keep_disk(void **state)
 	config_free(none);
 }
 
-static void test_keep_own(void **state)
+TEST(keep_own)
 {
 	struct config *own =
 		load(CLUSTER "agent = { key_file = \"/a/key\"; state_directory = \"/a/state\"; "
@@ -379,7 +368,6 @@ static void test_keep_own(void **state)
 	uint64_t hash = to->hash;
 	char *text;
 
-	(void)state;
 	assert_int_equal(config_keep_own(to, own), 1);
 	assert_int_equal(config_keep_own(to, own), 0);
 	assert_string_equal(to->socket_path, "/a/s");
@@ -392,17 +380,4 @@ static void test_keep_own(void **state)
 	config_free(again);
 	config_free(to);
 	config_free(own);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_fate),	    cmocka_unit_test(test_differences),
-		cmocka_unit_test(test_added),	    cmocka_unit_test(test_many),
-		cmocka_unit_test(test_affected),    cmocka_unit_test(test_restart),
-		cmocka_unit_test(test_arbiter),	    cmocka_unit_test(test_keep_own),
-		cmocka_unit_test(test_quorum_disk), cmocka_unit_test(test_keep_disk),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What follows from fencing and watchdog of a configuration: for the core, between nodes, and when
  * another one is applied. What is refused: tests/golden/config. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "include/config.h"
 #include "config/internal.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -76,12 +73,11 @@ static bool reported(const char *text)
 	return false;
 }
 
-static void test_core(void **state)
+TEST(core)
 {
 	struct core_config *core = calloc(1, sizeof *core);
 	struct config *config = load(TIE);
 
-	(void)state;
 	assert_non_null(core);
 	config_to_core(config, 0, core);
 	assert_true(core->fence_tie);
@@ -107,11 +103,10 @@ static void test_core(void **state)
 }
 
 /* Rule X8 asks every node that hosts; one that nobody inherits from may go without a level. */
-static void test_tie_needs_all(void **state)
+TEST(tie_needs_all)
 {
 	struct config *config;
 
-	(void)state;
 	assert_int_equal(config_load_text("test", FENCE DEVICES NODES(LEVEL("a"), "") PROGRAM(""),
 					  &config, &report),
 			 -EINVAL);
@@ -127,11 +122,10 @@ static void test_tie_needs_all(void **state)
 	config_free(config);
 }
 
-static void test_ties(void **state)
+TEST(ties)
 {
 	struct config *config = load(TIE);
 
-	(void)state;
 	assert_true(config_tie_possible(config));
 	config->nodes[1].votes = 2;
 	assert_false(config_tie_possible(config)); /* 1 + 2 */
@@ -145,11 +139,10 @@ static void test_ties(void **state)
 }
 
 /* Rule C3: what nodes must agree on, and what they may differ in. */
-static void test_hashes(void **state)
+TEST(hashes)
 {
 	struct config *base = load(TIE), *other;
 
-	(void)state;
 	other = load(FENCE "fencing = { devices = ( { name = \"a\"; agent = \"fence_y\"; }, "
 			   "{ name = \"b\"; agent = \"fence_y\"; } ); };\n" NODES(
 				   LEVEL("a:1"), LEVEL("b:2")) PROGRAM(""));
@@ -177,11 +170,10 @@ static void test_hashes(void **state)
 	config_free(base);
 }
 
-static void test_margin(void **state)
+TEST(margin)
 {
 	struct config *config = load(LEASE WATCHDOG("4s") THREE PROGRAM(""));
 
-	(void)state;
 	assert_int_equal(config->timing.lease_margin_us, 8008000);
 	assert_true(config_watchdog_enforces(config));
 	assert_true(config_relies_on_watchdogs(config));
@@ -200,7 +192,7 @@ static void test_margin(void **state)
 	config_free(config);
 }
 
-static void test_restart(void **state)
+TEST(restart)
 {
 	static const struct {
 		const char *from, *to, *expected;
@@ -226,7 +218,6 @@ static void test_restart(void **state)
 		 "lease_margin, which depends on the watchdogs\n"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		struct config *from, *to;
 		char *text;
@@ -243,7 +234,7 @@ static void test_restart(void **state)
 
 /* A process that goes on where the former one was can take it, with the devices and the margin
  * that come or go with it. */
-static void test_other_takeover(void **state)
+TEST(other_takeover)
 {
 	struct config *fence = load(FENCE WATCHDOG("4s") DEVICES ALONE(""));
 	struct config *lease = load(LEASE WATCHDOG("4s") THREE PROGRAM(""));
@@ -259,7 +250,6 @@ static void test_other_takeover(void **state)
 		{lease, storage, true, "fence of node n3: which levels cut off storage alone\n"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char *text = config_restart_reasons(rows[i].from, rows[i].to, rows[i].regroups);
 
@@ -271,7 +261,7 @@ static void test_other_takeover(void **state)
 	config_free(storage);
 }
 
-static void test_differences(void **state)
+TEST(differences)
 {
 	struct config *from = load(TIE);
 	struct config *to = load(
@@ -283,7 +273,6 @@ static void test_differences(void **state)
 			PROGRAM(""));
 	char *text = config_differences(from, to);
 
-	(void)state;
 	assert_string_equal(text, "fencing: priority_delay: \"9s\" -> \"5s\"\n"
 				  "device a: timeout: \"11s\" -> \"12s\"\n"
 				  "device b removed\n"
@@ -296,12 +285,11 @@ static void test_differences(void **state)
 }
 
 /* X13: the addresses of whom only storage is taken from are ended by its lease. */
-static void test_storage(void **state)
+TEST(storage)
 {
 	struct config *power = load(FENCE STORAGE("power") ALONE(LEVEL("s")));
 	struct config *storage = load(FENCE STORAGE("storage") ALONE(LEVEL("s")));
 
-	(void)state;
 	assert_int_equal(config_storage_levels(power, 2), 0);
 	assert_false(config_relies_on_leases(power));
 	assert_int_equal(config_storage_levels(storage, 0), 0);
@@ -313,13 +301,12 @@ static void test_storage(void **state)
 }
 
 /* A server that is given a configuration keeps its watchdog, and says if the two do not fit. */
-static void test_own_watchdog(void **state)
+TEST(own_watchdog)
 {
 	struct config *own = load(LEASE WATCHDOG("4s") THREE PROGRAM(""));
 	struct config *to = load(LEASE WATCHDOG("2s") THREE PROGRAM(""));
 	struct config *bare = load(LEASE THREE PROGRAM(ACCEPTED));
 
-	(void)state;
 	memset(&report, 0, sizeof report);
 	config_check_own_watchdog(to, own, &report);
 	assert_int_equal(report.errors, 1);
@@ -359,7 +346,7 @@ static void test_own_watchdog(void **state)
 	"{ type = \"fip\"; name = \"ip\"; address = \"10.0.0.7/24\"; } ); } );\n"
 
 /* Rule K18: nobody waits for a watchdog that no group needs. */
-static void test_isolated(void **state)
+TEST(isolated)
 {
 	static const struct {
 		const char *text;
@@ -380,7 +367,6 @@ static void test_isolated(void **state)
 		{WATCHDOG("4s") ARBITER, true, false},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct config *config = load(cases[i].text);
 
@@ -393,7 +379,7 @@ static void test_isolated(void **state)
 	}
 }
 
-static void test_secret_names(void **state)
+TEST(secret_names)
 {
 	static const char *const secret[] = {
 		"password", "passwd",	  "snmp_priv_passwd", "passphrase", "Community", "api_key",
@@ -402,7 +388,6 @@ static void test_secret_names(void **state)
 		"ip",	      "key",	       "key_value", "password_file", "plug",
 		"token_file", "passwd_script", "username",  "identity_file"};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof secret / sizeof *secret; i++)
 		assert_true(config_names_secret(secret[i], strlen(secret[i])));
 	for (size_t i = 0; i < sizeof plain / sizeof *plain; i++)
@@ -410,13 +395,12 @@ static void test_secret_names(void **state)
 }
 
 /* What is missing or open on this machine is said, and does not stop it. */
-static void test_here(void **state)
+TEST(here)
 {
 	char file[] = "/tmp/test_config_fence.XXXXXX", text[512];
 	int fd = mkstemp(file);
 	struct config *config;
 
-	(void)state;
 	assert_true(fd >= 0);
 	(void)close(fd);
 	(void)snprintf(text, sizeof text,
@@ -441,19 +425,4 @@ static void test_here(void **state)
 	assert_int_equal(reported("other users can read"), geteuid() != 0);
 	config_free(config);
 	(void)unlink(file);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_core),	     cmocka_unit_test(test_tie_needs_all),
-		cmocka_unit_test(test_ties),	     cmocka_unit_test(test_hashes),
-		cmocka_unit_test(test_margin),	     cmocka_unit_test(test_restart),
-		cmocka_unit_test(test_differences),  cmocka_unit_test(test_storage),
-		cmocka_unit_test(test_own_watchdog), cmocka_unit_test(test_secret_names),
-		cmocka_unit_test(test_here),	     cmocka_unit_test(test_other_takeover),
-		cmocka_unit_test(test_isolated),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,13 +3,10 @@
  * Golden pairs: for every tests/golden/config/X.conf, what is said about it and what it resolves
  * to must be X.out. GOLDEN_UPDATE=1 rewrites the .out files: look at `git diff` before you commit.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "include/config.h"
 #include "config/internal.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <glob.h>
@@ -95,12 +92,11 @@ static void check_file(const char *path)
 	free(got);
 }
 
-static void test_golden(void **state)
+TEST(golden)
 {
 	size_t bad = 0;
 	glob_t found;
 
-	(void)state;
 	assert_int_equal(glob(FOLDER "*.conf", 0, NULL, &found), 0);
 	for (size_t i = 0; i < found.gl_pathc; i++) {
 		check_file(found.gl_pathv[i]);
@@ -111,27 +107,16 @@ static void test_golden(void **state)
 }
 
 /* The example that is installed must be accepted, with the one warning it explains. */
-static void test_example(void **state)
+TEST(example)
 {
 	static struct config_report report;
 	struct config *config = NULL;
 	char *text = read_whole("packaging/holdfast.conf.example");
 
-	(void)state;
 	assert_non_null(text);
 	assert_int_equal(config_load_text("example", text, &config, &report), 0);
 	assert_int_equal(report.n, 1);
 	assert_non_null(strstr(report.problem[0].text, "accept_split_brain_risk"));
 	config_free(config);
 	free(text);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_golden),
-		cmocka_unit_test(test_example),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

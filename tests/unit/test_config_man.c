@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* holdfast.conf(5) and the key table say the same: every key with its range and default, none more;
  * and the examples of the manual are accepted, those of two pages of section 7 too. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "config/internal.h"
+#include "tests/unit/test.h"
 #include "util/parse.h"
 
 #include <inttypes.h>
@@ -150,11 +147,10 @@ static void check_key(const char *section, const struct config_keys *keys,
 	free(entry);
 }
 
-static void test_every_key(void **state)
+TEST(every_key)
 {
 	struct config_keys keys;
 
-	(void)state;
 	for (size_t i = CONFIG_FILE + 1; config_keys_at(i, &keys); i++) {
 		char *section = section_text(&keys);
 
@@ -174,11 +170,10 @@ static bool has_key(const struct config_keys *keys, const char *name)
 	return false;
 }
 
-static void test_no_other_key(void **state)
+TEST(no_other_key)
 {
 	struct config_keys keys;
 
-	(void)state;
 	for (size_t i = CONFIG_FILE + 1; config_keys_at(i, &keys); i++) {
 		char *section = section_text(&keys);
 		char name[64];
@@ -219,11 +214,10 @@ static size_t load_examples(const char *path, const char *p, const char *first)
 	return n;
 }
 
-static void test_examples(void **state)
+TEST(examples)
 {
 	char *two_nodes = read_page(TWO_NODES), *firewalls = read_page(FIREWALLS);
 
-	(void)state;
 	assert_int_equal(load_examples(PAGE, strstr(page, "\n.SH QUORUM DISK\n"), ""), 7);
 	assert_int_equal(load_examples(TWO_NODES, two_nodes, "cluster = "), 2);
 	assert_int_equal(load_examples(FIREWALLS, firewalls, "cluster = "), 1);
@@ -233,11 +227,5 @@ static void test_examples(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_every_key),
-		cmocka_unit_test(test_no_other_key),
-		cmocka_unit_test(test_examples),
-	};
-
-	return cmocka_run_group_tests(tests, load_page, free_page);
+	return tests_run(load_page, free_page);
 }

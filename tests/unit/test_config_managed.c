@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The part of the file that agents write: how it is joined with what people write, and what follows
  * from it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "include/copies.h"
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,12 +32,11 @@ static struct config *load(const char *text)
 	return config;
 }
 
-static void test_own_groups(void **state)
+TEST(own_groups)
 {
 	struct config *config = load(read_file());
 	int db = config_find_group(config, "db");
 
-	(void)state;
 	assert_int_equal(config->n_groups, 2);
 	assert_int_equal(db, 1);
 	assert_true(config_group_is_own(&config->groups[db]));
@@ -59,7 +55,7 @@ static void test_own_groups(void **state)
 }
 
 /* Rule U17: what each node has of the volume at each step, also after it was printed and read. */
-static void test_moves(void **)
+TEST(moves)
 {
 	static const struct {
 		const char *nodes, *from, *to;
@@ -109,13 +105,12 @@ static void test_moves(void **)
 }
 
 /* What is printed, as a whole or as a file, means the same. */
-static void test_printed(void **state)
+TEST(printed)
 {
 	struct config *config = load(read_file()), *again;
 	char *whole = config_print(config), *file = config_print_file(config);
 	char *managed = config_print_managed(config);
 
-	(void)state;
 	assert_non_null(strstr(whole, "name = \"db\";"));
 	again = load(whole);
 	assert_int_equal(again->hash, config->hash);
@@ -132,7 +127,7 @@ static void test_printed(void **state)
 	free(managed);
 }
 
-static void test_join(void **state)
+TEST(join)
 {
 	static const struct {
 		const char *text, *from, *joined;
@@ -145,7 +140,6 @@ static void test_join(void **state)
 		{"", "managed = { new", "managed = { new"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		char *joined = config_join(cases[i].text, cases[i].from);
 
@@ -155,25 +149,13 @@ static void test_join(void **state)
 }
 
 /* Its heading goes and comes with it. */
-static void test_heading(void **state)
+TEST(heading)
 {
 	char *text = read_file(), *joined = config_join("a = 1;\n", text), *again;
 
-	(void)state;
 	assert_int_equal(strncmp(joined, "a = 1;\n# Holdfast writes what follows.", 38), 0);
 	again = config_join(joined, text);
 	assert_string_equal(again, joined);
 	free(joined);
 	free(again);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_moves),	cmocka_unit_test(test_own_groups),
-		cmocka_unit_test(test_printed), cmocka_unit_test(test_join),
-		cmocka_unit_test(test_heading),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Nodes that were added to a file, and removed from it (docs/protocol.md, J8). */
 #include "include/config.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define HEAD "cluster = { name = \"c\"; arbiter = \"10.0.0.254\"; };\n"
 #define N1   "{ name = \"n1\"; links = \"10.0.0.1\"; }"
@@ -32,7 +30,7 @@ static const char *load(const char *text, struct config **ret)
 }
 
 /* Behind the last one, whatever else there is. */
-static void test_added_node(void **state)
+TEST(added_node)
 {
 	static const struct {
 		const char *before, *after;
@@ -52,7 +50,6 @@ static void test_added_node(void **state)
 					   "nodes = ( { } /*",
 					   "\"\\"};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		_cleanup_free_ char *text = NULL, *next = NULL, *wanted = NULL;
 
@@ -66,7 +63,7 @@ static void test_added_node(void **state)
 		assert_null(config_add_node(none[i], "new", "{ new }"));
 }
 
-static void test_removed_text(void **state)
+TEST(removed_text)
 {
 	static const struct {
 		const char *before, *entry, *after;
@@ -85,7 +82,6 @@ static void test_removed_text(void **state)
 		"nodes = ( { name = \"n2\"; }",
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		_cleanup_free_ char *text = NULL, *next = NULL, *wanted = NULL, *again = NULL;
 
@@ -101,7 +97,7 @@ static void test_removed_text(void **state)
 		assert_null(config_remove_node(none[i], "n2"));
 }
 
-static void test_one_more_group(void **)
+TEST(one_more_group)
 {
 	static const char *const cases[][2] = {
 		{"groups = ( {a=1;} # )\n);", "groups = ( {a=1;},\n\tNEW # )\n);"},
@@ -118,12 +114,11 @@ static void test_one_more_group(void **)
 }
 
 /* It has a number, and nothing else. */
-static void test_removed(void **state)
+TEST(removed)
 {
 	static struct core_config core;
 	struct config *config;
 
-	(void)state;
 	assert_string_equal(load(HEAD "nodes = ( " N1 ", " GONE ", " N3 " );\n"
 				      "groups = ( { name = \"a\"; nodes = [ \"n2\", \"n3\" ]; " IP
 				      " }, { name = \"b\"; } );\n",
@@ -144,7 +139,7 @@ static void test_removed(void **state)
 	(void)config_free(config);
 }
 
-static void test_removed_refusals(void **state)
+TEST(removed_refusals)
 {
 	static const struct {
 		const char *text, *why;
@@ -158,7 +153,6 @@ static void test_removed_refusals(void **state)
 	};
 	struct config *config;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		_cleanup_free_ char *text = NULL;
 		const char *why;
@@ -168,15 +162,4 @@ static void test_removed_refusals(void **state)
 		if (!strstr(why, cases[i].why))
 			fail_msg("case %zu: %s", i, why);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_added_node),	 cmocka_unit_test(test_removed_text),
-		cmocka_unit_test(test_one_more_group),	 cmocka_unit_test(test_removed),
-		cmocka_unit_test(test_removed_refusals),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

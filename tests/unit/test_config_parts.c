@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What the configuration offers to others: its objects, pieces of its text, checks of theirs. */
 #include "include/config_key.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define TEXT                                                                                   \
 	"cluster = { name = \"c\"; };\n"                                                       \
@@ -76,7 +74,7 @@ static void put_elements(struct config_slot *slot)
 	config_put_element(slot, "b");
 }
 
-static void test_put(void **state)
+TEST(put)
 {
 	static const struct {
 		void (*put)(struct config_slot *slot);
@@ -91,7 +89,6 @@ static void test_put(void **state)
 		{put_elements, -1, "[ \"a\", \"b\""},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char *text = printed(rows[i].put, rows[i].depth);
 
@@ -100,11 +97,10 @@ static void test_put(void **state)
 	}
 }
 
-static void test_objects(void **state)
+TEST(objects)
 {
 	struct config *config = load();
 
-	(void)state;
 	assert_string_equal(config_section_to_string(CONFIG_GROUP), "group");
 	assert_ptr_equal(config_object(config, CONFIG_NODE, 1), &config->nodes[1]);
 	assert_null(config_object(config, CONFIG_NODE, 3));
@@ -118,7 +114,7 @@ static void test_objects(void **state)
 }
 
 /* Object by object it is the same text as in one go. */
-static void test_pieces(void **state)
+TEST(pieces)
 {
 	struct config *config = load();
 	struct config_place place = {0};
@@ -126,7 +122,6 @@ static void test_pieces(void **state)
 	char *whole = config_print(config), *text = NULL;
 	size_t size, n = 0;
 
-	(void)state;
 	printer.out = open_memstream(&text, &size);
 	while (config_print_next_object(&printer, &place))
 		n++;
@@ -143,7 +138,7 @@ static void test_pieces(void **state)
 	(void)config_free(config);
 }
 
-static void test_addresses(void **state)
+TEST(addresses)
 {
 	static const struct {
 		const char *text;
@@ -156,7 +151,6 @@ static void test_addresses(void **state)
 		{"10.0.0.1/8", -EINVAL, true}, {"host", -EINVAL, true},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		union config_address address;
 		const char *useless = "";
@@ -167,13 +161,12 @@ static void test_addresses(void **state)
 	}
 }
 
-static void test_texts(void **state)
+TEST(texts)
 {
 	char *text = NULL;
 	size_t size;
 	FILE *out = open_memstream(&text, &size);
 
-	(void)state;
 	config_print_string("a\t\"", out);
 	assert_int_equal(fclose(out), 0);
 	assert_string_equal(text, "\"a\\t\\\"\"");
@@ -188,11 +181,10 @@ static void test_texts(void **state)
 }
 
 /* With name and line of what it is about. */
-static void test_about(void **state)
+TEST(about)
 {
 	struct config *config = load();
 
-	(void)state;
 	memset(&report, 0, sizeof report);
 	config_error(&report, CONFIG_NODE, &config->nodes[2], "%d legs", 3);
 	config_warning(&report, CONFIG_GROUP, &config->groups[0], "it sleeps");
@@ -247,14 +239,13 @@ static void expect_lamp(const char *text, const char *printed)
 	config_plain_free(&lamps, &lamp);
 }
 
-static void test_plain(void **state)
+TEST(plain)
 {
 	struct lamp lamp = {0};
 	json_t *said;
 	char *text;
 	mode_t mode;
 
-	(void)state;
 	expect_lamp("", "colour = \"green\";\nrooms = [ \"a\", \"b\" ];\n");
 	expect_lamp("colour = \"red\"; rooms = [ \"c d\" ] # end",
 		    "colour = \"red\";\nrooms = [ \"c d\" ];\n");
@@ -272,16 +263,4 @@ static void test_plain(void **state)
 	free(text);
 	json_decref(said);
 	assert_int_equal(config_text_load("/none", &text, &mode, &report), -ENOENT);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_put),    cmocka_unit_test(test_objects),
-		cmocka_unit_test(test_pieces), cmocka_unit_test(test_addresses),
-		cmocka_unit_test(test_texts),  cmocka_unit_test(test_about),
-		cmocka_unit_test(test_plain),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

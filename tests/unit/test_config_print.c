@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Property: whatever is accepted, its print is accepted, means the same and prints the same; and
  * resources stand behind what they depend on. Random configurations from fixed seeds. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "config/internal.h"
+#include "tests/unit/test.h"
 
 #include <string.h>
 
@@ -256,9 +253,8 @@ static struct config *load(const char *text)
 	return config;
 }
 
-static void test_print_parses_back(void **state)
+TEST(print_parses_back)
 {
-	(void)state;
 	for (unsigned int i = 1; i <= SEEDS; i++) {
 		struct config *first, *second;
 		char *text, *print, *again;
@@ -282,13 +278,4 @@ static void test_print_parses_back(void **state)
 		config_free(first);
 		config_free(second);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_print_parses_back),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

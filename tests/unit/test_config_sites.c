@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The configuration of two sites of which one is active (docs/sites.md). */
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <setjmp.h>
-#include <cmocka.h>
 
 #include "include/config.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <stdio.h>
@@ -47,14 +43,13 @@ static bool says(const char *words)
 	return false;
 }
 
-static void test_with_etcd(void **state)
+TEST(with_etcd)
 {
 	struct config *c = load("site = { address = \"192.0.2.10\"; lease = \"10s\";\n"
 				"  etcd = [ \"https://192.0.2.20:2379\" ]; };",
 				true);
 	static struct core_config core;
 
-	(void)state;
 	assert_non_null(c);
 	assert_string_equal(config_partner(c)->name, "d");
 	assert_true(says("etcd asks for no login") && !says("not encrypted"));
@@ -67,11 +62,10 @@ static void test_with_etcd(void **state)
 	(void)config_free(c);
 }
 
-static void test_without_etcd(void **state)
+TEST(without_etcd)
 {
 	struct config *c = load("site = { address = \"192.0.2.10\"; };", true);
 
-	(void)state;
 	assert_non_null(c);
 	assert_false(config_group_by_site(c, 0));
 	(void)config_free(c);
@@ -82,9 +76,8 @@ static void test_without_etcd(void **state)
 	(void)config_free(c);
 }
 
-static void test_refused(void **state)
+TEST(refused)
 {
-	(void)state;
 	assert_null(load("", true));
 	assert_true(says("needs another site"));
 	assert_null(load("site = { address = \"192.0.2.10\"; failover = \"auto\"; };", true));
@@ -95,15 +88,4 @@ static void test_refused(void **state)
 	assert_true(says("must be at least") && says("is not encrypted"));
 	assert_null(load("site = { address = \"192.0.2.10\"; etcd = [ \"192.0.2.20\" ]; };", true));
 	assert_true(says("must be a URL"));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_with_etcd),
-		cmocka_unit_test(test_without_etcd),
-		cmocka_unit_test(test_refused),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Configuration files on disk: what config_load() sees of them, and `config check`. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "config/internal.h"
 #include "include/deciders.h"
 #include "include/resource.h"
 #include "resource/types.h"
+#include "tests/unit/test.h"
 #include "tools/tools.h"
 
 #include <errno.h>
@@ -69,12 +66,11 @@ static bool reported(const char *words)
 	return false;
 }
 
-static void test_load_files(void **state)
+TEST(load_files)
 {
 	struct config *config = NULL;
 	char *text = NULL;
 
-	(void)state;
 	put_text(GOOD);
 	assert_int_equal(config_load_keep(path, &config, &report, &text), 0);
 	assert_string_equal(text, GOOD);
@@ -113,12 +109,11 @@ static void test_load_files(void **state)
 	"  before_final = [ \"/bin/true\" ]; } );\n"
 
 /* What may be right on another node is a warning. */
-static void test_surroundings(void **state)
+TEST(surroundings)
 {
 	struct config *config = NULL;
 	char *text = NULL;
 
-	(void)state;
 	put_text(OUTSIDE);
 	assert_int_equal(config_load_keep(path, &config, &report, &text), 0);
 	assert_string_equal(text, OUTSIDE);
@@ -146,7 +141,7 @@ static void test_surroundings(void **state)
 	"}"
 
 /* DRBD as it was set up for Pacemaker freezes without that. */
-static void test_drbd_of_pacemaker(void **state)
+TEST(drbd_of_pacemaker)
 {
 	static const struct {
 		const char *line;
@@ -157,7 +152,6 @@ static void test_drbd_of_pacemaker(void **state)
 	char other[sizeof path + 8];
 	struct config *config = NULL;
 
-	(void)state;
 	(void)snprintf(other, sizeof other, "%s/r0.res", folder);
 	put_text(GOOD "groups = ( { name = \"g\"; resources = ( " ADM(
 		"db", "start_retries = 20; ") " ); } );\n");
@@ -181,11 +175,10 @@ static void test_drbd_of_pacemaker(void **state)
 }
 
 /* It refuses while it takes the other node for alive, which Holdfast has fenced by then. */
-static void test_drbd_is_late(void **state)
+TEST(drbd_is_late)
 {
 	struct config *config = NULL;
 
-	(void)state;
 	put_text(GOOD "groups = ( { name = \"g\"; resources = ( " ADM("db", "") " ); } );\n");
 	assert_int_equal(config_load(path, &config, &report), 0);
 	report.n = 0;
@@ -197,11 +190,10 @@ static void test_drbd_is_late(void **state)
 }
 
 /* The agent reads the configuration before udev may have found the disk, and tells of it itself. */
-static void test_quorum_device(void **state)
+TEST(quorum_device)
 {
 	struct config *config = NULL;
 
-	(void)state;
 	put_text("cluster = { name = \"c\"; };\n"
 		 "quorum_disk = { device = \"/nowhere/disk\"; id = \"0123456789abcdef\"; };\n"
 		 "nodes = ( { name = \"a\"; links = [ \"10.0.0.1\" ]; },\n"
@@ -215,11 +207,10 @@ static void test_quorum_device(void **state)
 	config = config_free(config);
 }
 
-static void test_load_fifo_does_not_hang(void **state)
+TEST(load_fifo_does_not_hang)
 {
 	struct config *config = NULL;
 
-	(void)state;
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(mkfifo(path, 0600), 0);
 	assert_int_equal(config_load(path, &config, &report), -EINVAL);
@@ -227,13 +218,12 @@ static void test_load_fifo_does_not_hang(void **state)
 	assert_int_equal(unlink(path), 0);
 }
 
-static void test_load_too_large(void **state)
+TEST(load_too_large)
 {
 	size_t n = CONFIG_FILE_MAX + 10;
 	struct config *config = NULL;
 	char *text = malloc(n);
 
-	(void)state;
 	assert_non_null(text);
 	memset(text, ' ', n);
 	put(text, n, 0600);
@@ -294,7 +284,7 @@ static json_t *remove_n2(const char *state)
 	return json_load_file(out_path, 0, NULL);
 }
 
-static void test_remove_with_copy(void **)
+TEST(remove_with_copy)
 {
 	json_t *answer = remove_n2(DELETED);
 	const char *text =
@@ -312,14 +302,13 @@ static void test_remove_with_copy(void **)
 	json_decref(answer);
 }
 
-static void test_check_storage(void **state)
+TEST(check_storage)
 {
 	static const char *const groups[] = {VOLUMES("nowhere0"), VOLUMES("nowhere1")};
 	char present[80], *how = (char *)"";
 	char *argv[] = {(char *)"check", path, how, present, NULL};
 	struct config *from = NULL, *to = NULL;
 
-	(void)state;
 	snprintf(present, sizeof present, "%s/present", folder);
 	for (size_t i = 0; i < 2; i++) {
 		put_text(groups[0]);
@@ -356,11 +345,10 @@ static char *content(const char *file)
 	return text;
 }
 
-static void test_check_text(void **state)
+TEST(check_text)
 {
 	char expect[200];
 
-	(void)state;
 	put_text(GOOD);
 	assert_int_equal(check(path, NULL), 0);
 	assert_string_equal(content(err_path), "");
@@ -383,14 +371,13 @@ static void test_check_text(void **state)
 	assert_non_null(strstr(content(err_path), "/nowhere/conf: error: cannot read"));
 }
 
-static void test_check_json(void **state)
+TEST(check_json)
 {
 	const char *file, *severity, *text;
 	int valid, errors, line;
 	json_int_t worst;
 	json_t *root;
 
-	(void)state;
 	put_text(PROGRAMS);
 	assert_int_equal(check(path, "--json"), 0);
 	root = json_loads(content(out_path), 0, NULL);
@@ -423,19 +410,5 @@ static void test_check_json(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_load_files),
-		cmocka_unit_test(test_surroundings),
-		cmocka_unit_test(test_drbd_of_pacemaker),
-		cmocka_unit_test(test_drbd_is_late),
-		cmocka_unit_test(test_quorum_device),
-		cmocka_unit_test(test_load_fifo_does_not_hang),
-		cmocka_unit_test(test_load_too_large),
-		cmocka_unit_test(test_check_text),
-		cmocka_unit_test(test_check_storage),
-		cmocka_unit_test(test_remove_with_copy),
-		cmocka_unit_test(test_check_json),
-	};
-
-	return cmocka_run_group_tests(tests, make_folder, remove_folder);
+	return tests_run(make_folder, remove_folder);
 }

@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Which link the copies of a volume use, and that two nodes find each other (rule U9b). */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "agent/peers/copy_link.h"
 
@@ -12,6 +8,7 @@
 
 #include "include/config.h"
 #include "include/net.h"
+#include "tests/unit/test.h"
 
 #define STEP_US (100 * USEC_PER_MSEC)
 
@@ -72,7 +69,7 @@ static void hear(struct pair *p, uint8_t heard)
 }
 
 /* The best link; when it fails the next one, and back when it has worked for a while. */
-static void test_failure(void **)
+TEST(failure)
 {
 	struct pair p = make();
 
@@ -92,7 +89,7 @@ static void test_failure(void **)
 }
 
 /* Nodes that meet hear each other on one link first. */
-static void test_meeting(void **)
+TEST(meeting)
 {
 	struct pair p = make();
 
@@ -106,7 +103,7 @@ static void test_meeting(void **)
 }
 
 /* Another one is asked for: at once, unless it does not work. */
-static void test_asked_for(void **)
+TEST(asked_for)
 {
 	struct pair p = make();
 
@@ -126,7 +123,7 @@ static void test_asked_for(void **)
 }
 
 /* A firewall lets heartbeats pass, and not DRBD: another link is found, and kept. */
-static void test_blocked(void **)
+TEST(blocked)
 {
 	struct pair p = make();
 
@@ -139,7 +136,7 @@ static void test_blocked(void **)
 }
 
 /* They disagree, as when one of them has just been restarted. */
-static void test_disagreement(void **)
+TEST(disagreement)
 {
 	for (int who = 0; who < 2; who++)
 		for (uint8_t link = 0; link < 3; link++) {
@@ -153,7 +150,7 @@ static void test_disagreement(void **)
 }
 
 /* The other copy is not there yet, or it may not be connected: nothing is tried for it. */
-static void test_alone(void **)
+TEST(alone)
 {
 	struct pair p = make();
 
@@ -178,7 +175,7 @@ static void set(struct config *c, uint8_t link, const char *address)
 }
 
 /* Links by which clients come are last, but for the one that a person has chosen. */
-static void test_order(void **)
+TEST(order)
 {
 	static struct config config = {.n_nodes = 2, .n_links = 3, .n_resources = 2};
 	static struct net_fip_config fips[2] = {{.family = AF_INET}, {.family = AF_INET}};
@@ -203,7 +200,7 @@ static void test_order(void **)
 
 /* The agent of the other node has ended or hangs, and DRBD goes on: were the connection given up,
  * writes would wait for that agent. Found by make soak-volume. */
-static void test_agent_away(void **)
+TEST(agent_away)
 {
 	struct pair p = make();
 	struct side *left = &p.side[0];
@@ -218,7 +215,7 @@ static void test_agent_away(void **)
 
 /* The next process of an agent is heard on one link first, and just then the other agent makes room
  * for its own next one (rule J7). */
-static void test_successor(void **)
+TEST(successor)
 {
 	struct pair p = make();
 	struct side *new = &p.side[0];
@@ -230,17 +227,4 @@ static void test_successor(void **)
 		p.now = ha_time_add(p.now, STEP_US);
 		new->facts.silence_us += STEP_US;
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_failure),	     cmocka_unit_test(test_meeting),
-		cmocka_unit_test(test_asked_for),    cmocka_unit_test(test_blocked),
-		cmocka_unit_test(test_disagreement), cmocka_unit_test(test_alone),
-		cmocka_unit_test(test_order),	     cmocka_unit_test(test_agent_away),
-		cmocka_unit_test(test_successor),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

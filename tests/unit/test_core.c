@@ -2,12 +2,11 @@
 /* The core's rules in small stories. */
 #include "tests/unit/core_world.h"
 
-static void test_cold_start(void **state)
+TEST(cold_start)
 {
 	struct world *w = world_new(3, 0);
 	struct core_self_info info;
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 10000, NULL);
 	for (uint8_t i = 0; i < 3; i++) {
@@ -47,11 +46,10 @@ static struct world *world_of_many(void)
 }
 
 /* V3: when all of many are there nobody else can come; if one is missing he may be about to. */
-static void test_all_begin_at_once(void **state)
+TEST(all_begin_at_once)
 {
 	struct world *w = world_of_many();
 
-	(void)state;
 	assert_true(run_until(w, w->config.timeout_us / 2, view_of_0));
 	assert_int_equal(members_at(w, 0), 0x1ff);
 	world_free(w);
@@ -65,12 +63,11 @@ static void test_all_begin_at_once(void **state)
 }
 
 /* Of a few nodes each word is read when it comes, also while nothing happens. */
-static void test_few_are_heard_at_once(void **state)
+TEST(few_are_heard_at_once)
 {
 	struct world *w = world_new(3, 0);
 	ha_time look;
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 2000000, NULL);
 	assert_false(core_is_calm(w->core[0], w->now, &look));
@@ -78,9 +75,8 @@ static void test_few_are_heard_at_once(void **state)
 }
 
 /* Of many nodes that start together none has anything to lose before there is a view. */
-static void test_many_start_calmly(void **state)
+TEST(many_start_calmly)
 {
-	(void)state;
 	for (uint8_t nodes = 8; nodes <= 9; nodes++) {
 		struct world *w = world_new(3, 0);
 		ha_time look;
@@ -97,11 +93,10 @@ static void test_many_start_calmly(void **state)
 	}
 }
 
-static void test_cut_owner_moves_after_lease(void **state)
+TEST(cut_owner_moves_after_lease)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 200000, NULL);
 	isolate(w, 0, true);
@@ -118,11 +113,10 @@ static void test_cut_owner_moves_after_lease(void **state)
 	world_free(w);
 }
 
-static void test_frozen_owner(void **state)
+TEST(frozen_owner)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	w->frozen[0] = true;
@@ -136,11 +130,10 @@ static void test_frozen_owner(void **state)
 	world_free(w);
 }
 
-static void test_minority_stops(void **state)
+TEST(minority_stops)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	w->dead[1] = w->dead[2] = true;
@@ -152,11 +145,10 @@ static void test_minority_stops(void **state)
 	world_free(w);
 }
 
-static void test_witness_breaks_tie(void **state)
+TEST(witness_breaks_tie)
 {
 	struct world *w = world_new(3, 1);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	w->dead[0] = true;
@@ -167,11 +159,10 @@ static void test_witness_breaks_tie(void **state)
 	world_free(w);
 }
 
-static void test_commands(void **state)
+TEST(commands)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	request(w, 2, REQUEST_GROUP_MOVE, NODE_NONE);
@@ -198,13 +189,12 @@ static void test_commands(void **state)
 	world_free(w);
 }
 
-static void test_server_stop_and_start(void **state)
+TEST(server_stop_and_start)
 {
 	struct world *w = world_new(3, 0);
 	struct core_peer_info info;
 	uint64_t life;
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	request(w, 1, REQUEST_NODE_STOP, 0);
@@ -223,11 +213,10 @@ static void test_server_stop_and_start(void **state)
 	world_free(w);
 }
 
-static void test_leave(void **state)
+TEST(leave)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	step(w, 0, &(struct core_event){.type = CORE_EVENT_LEAVE});
@@ -239,12 +228,11 @@ static void test_leave(void **state)
 	world_free(w);
 }
 
-static void test_start_failure_moves_on(void **state)
+TEST(start_failure_moves_on)
 {
 	struct world *w = world_new(3, 0);
 	struct core_group_info info;
 
-	(void)state;
 	w->fail_start[0] = true;
 	assert_true(run_until(w, 1000000, on_1));
 	w->fail_start[1] = w->fail_start[2] = true;
@@ -263,12 +251,11 @@ static void test_start_failure_moves_on(void **state)
 	world_free(w);
 }
 
-static void test_failures_expire(void **state)
+TEST(failures_expire)
 {
 	struct world *w = world_new(3, 0);
 	struct core_group_info info;
 
-	(void)state;
 	w->fail_start[0] = true;
 	assert_true(run_until(w, 1000000, on_1));
 	run_until(w, 1000000, NULL);
@@ -283,12 +270,11 @@ static void test_failures_expire(void **state)
 	world_free(w);
 }
 
-static void test_rejoined_node_gets_another_chance(void **state)
+TEST(rejoined_node_gets_another_chance)
 {
 	struct world *w = world_new(3, 0);
 	struct core_event e = {.type = CORE_EVENT_RESOURCE_LOST};
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	step(w, 0, &e); /* its link went down: the address is lost, and so is the node */
@@ -301,11 +287,10 @@ static void test_rejoined_node_gets_another_chance(void **state)
 	world_free(w);
 }
 
-static void test_stop_failure_blocks(void **state)
+TEST(stop_failure_blocks)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	w->fail_stop[0] = true;
@@ -325,12 +310,11 @@ static void test_stop_failure_blocks(void **state)
 	world_free(w);
 }
 
-static void test_lost_resource_fails_over(void **state)
+TEST(lost_resource_fails_over)
 {
 	struct world *w = world_new(3, 0);
 	struct core_event e = {.type = CORE_EVENT_RESOURCE_LOST};
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	e.resource_lost.text = "gone";
@@ -339,11 +323,10 @@ static void test_lost_resource_fails_over(void **state)
 	world_free(w);
 }
 
-static void test_one_way_cut_changes_view_once(void **state)
+TEST(one_way_cut_changes_view_once)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	unsigned int before = w->seen[EVENT_VIEW_PROPOSED];
@@ -355,11 +338,10 @@ static void test_one_way_cut_changes_view_once(void **state)
 	world_free(w);
 }
 
-static void test_restart_with_leftovers(void **state)
+TEST(restart_with_leftovers)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	boot(w, 0); /* the agent died and came back at once, what it ran still runs */
 	run_until(w, 1000000, NULL);
@@ -367,12 +349,11 @@ static void test_restart_with_leftovers(void **state)
 	world_free(w);
 }
 
-static void test_quarantine(void **state)
+TEST(quarantine)
 {
 	struct world *w = world_new(3, 0);
 	struct core_peer_info info;
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	for (int i = 0; i < 3; i++) {
 		isolate(w, 2, true);
@@ -389,11 +370,10 @@ static void test_quarantine(void **state)
 	world_free(w);
 }
 
-static void test_disk_failure(void **state)
+TEST(disk_failure)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	w->disk_fails[1] = true;
@@ -420,9 +400,8 @@ static void test_disk_failure(void **state)
 }
 
 /* Every value of every enum has a name of its own; what is out of range has one too. */
-static void test_names(void **state)
+TEST(names)
 {
-	(void)state;
 	for (int i = 0; i < PEER_STATE_COUNT_; i++)
 		assert_string_not_equal(peer_state_to_string(i), "?");
 	for (int i = 0; i < NODE_MODE_COUNT_; i++)
@@ -436,13 +415,12 @@ static void test_names(void **state)
 	assert_string_equal(answer_code_to_string(99), "?");
 }
 
-static void test_bad_configurations(void **state)
+TEST(bad_configurations)
 {
 	struct world *w = world_new(3, 0);
 	struct core_config good = w->config, bad;
 	struct core *core = NULL;
 
-	(void)state;
 #define REFUSED(change)                                                           \
 	do {                                                                      \
 		bad = good;                                                       \
@@ -471,11 +449,10 @@ static void test_bad_configurations(void **state)
 }
 
 /* Who comes to a cluster that runs is no trouble. */
-static void test_late_comer(void **state)
+TEST(late_comer)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	power_off(w, 2);
 	run_until(w, 5000000, NULL);
@@ -483,34 +460,4 @@ static void test_late_comer(void **state)
 	run_until(w, 5000000, NULL);
 	assert_int_equal(w->seen[EVENT_NODE_ISOLATED], 0);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_late_comer),
-		cmocka_unit_test(test_cold_start),
-		cmocka_unit_test(test_all_begin_at_once),
-		cmocka_unit_test(test_cut_owner_moves_after_lease),
-		cmocka_unit_test(test_frozen_owner),
-		cmocka_unit_test(test_minority_stops),
-		cmocka_unit_test(test_witness_breaks_tie),
-		cmocka_unit_test(test_commands),
-		cmocka_unit_test(test_server_stop_and_start),
-		cmocka_unit_test(test_leave),
-		cmocka_unit_test(test_start_failure_moves_on),
-		cmocka_unit_test(test_failures_expire),
-		cmocka_unit_test(test_rejoined_node_gets_another_chance),
-		cmocka_unit_test(test_stop_failure_blocks),
-		cmocka_unit_test(test_lost_resource_fails_over),
-		cmocka_unit_test(test_one_way_cut_changes_view_once),
-		cmocka_unit_test(test_restart_with_leftovers),
-		cmocka_unit_test(test_quarantine),
-		cmocka_unit_test(test_disk_failure),
-		cmocka_unit_test(test_few_are_heard_at_once),
-		cmocka_unit_test(test_many_start_calmly),
-		cmocka_unit_test(test_names),
-		cmocka_unit_test(test_bad_configurations),
-	};
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,11 +4,8 @@
  * last story. What both do is the simulator's (--two).
  */
 #include "include/core.h"
+#include "tests/unit/test.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -176,11 +173,10 @@ static struct core_self_info self(const struct node *n)
 }
 
 /* A3, A5, A6: alone after a start it serves what nobody answers for, and claims it first. */
-static void test_starts_alone(void **state)
+TEST(starts_alone)
 {
 	struct node *n = node_new(1);
 
-	(void)state;
 	run(n, STARTUP - INTERVAL);
 	assert_false(n->runs);
 	assert_int_equal(n->claims, 0);
@@ -193,11 +189,10 @@ static void test_starts_alone(void **state)
 }
 
 /* A3: without an arbiter it has no view; when that ceases to answer, its lease ends. */
-static void test_needs_arbiter(void **state)
+TEST(needs_arbiter)
 {
 	struct node *n = node_new(0);
 
-	(void)state;
 	n->arbiter = false;
 	run(n, 3 * STARTUP);
 	assert_false(n->runs || self(n).quorate);
@@ -216,12 +211,11 @@ static void test_needs_arbiter(void **state)
 }
 
 /* A5: whose address answers is served: it stays where it is, and the status says by whom. */
-static void test_answered(void **state)
+TEST(answered)
 {
 	struct node *n = node_new(1);
 	struct core_group_info info;
 
-	(void)state;
 	n->result = ASKED_ANSWERED;
 	run(n, 3 * STARTUP);
 	assert_false(n->runs);
@@ -242,7 +236,7 @@ static void test_answered(void **state)
 }
 
 /* A6: of two that claim at once the first in rank goes on. */
-static void test_claimed(void **state)
+TEST(claimed)
 {
 	for (uint8_t i = 0; i < 2; i++) {
 		struct node *n = node_new(i);
@@ -252,11 +246,10 @@ static void test_claimed(void **state)
 		assert_int_equal(n->runs, i == 0);
 		node_free(n);
 	}
-	(void)state;
 }
 
 /* A8: alone it asks for the address that it has; of two that answer the second in rank stops. */
-static void test_answered_while_it_runs(void **state)
+TEST(answered_while_it_runs)
 {
 	for (uint8_t i = 0; i < 2; i++) {
 		struct node *n = node_new(i);
@@ -269,15 +262,13 @@ static void test_answered_while_it_runs(void **state)
 		assert_int_equal(n->last[EVENT_ADDRESS_ANSWERED].arg[0], i + 1);
 		node_free(n);
 	}
-	(void)state;
 }
 
 /* A5: what was not answered while the agent stood still counts for nothing. */
-static void test_late_step(void **state)
+TEST(late_step)
 {
 	struct node *n = node_new(1);
 
-	(void)state;
 	n->result = ASKED_ANSWERED;
 	run(n, 2 * STARTUP);
 	n->result = ASKED_NOBODY;
@@ -308,11 +299,10 @@ static uint8_t state_of(const struct node *n)
 }
 
 /* G17: the later order wins here too, if nobody else answers for what did not stop. */
-static void test_later_order(void **state)
+TEST(later_order)
 {
 	struct node *n = node_new(1);
 
-	(void)state;
 	run(n, 2 * STARTUP);
 	n->stuck = true;
 	command(n, REQUEST_GROUP_STOP);
@@ -351,12 +341,11 @@ static void run_both(struct node *a, struct node *b, uint64_t us)
  * A8, C3: cut off from each other they got different configurations, and both serve. When they hear
  * each other again, the rows of one say nothing to the other.
  */
-static void test_other_objects(void **state)
+TEST(other_objects)
 {
 	struct node *a = node_new(0), *b = node_new(1);
 	struct core_group_info info;
 
-	(void)state;
 	run_both(a, b, 2 * STARTUP);
 	assert_true(a->runs && b->runs);
 	change_objects(a);
@@ -378,11 +367,10 @@ static void test_other_objects(void **state)
 }
 
 /* A5: the lease of who is cut off counts from the first heartbeat that is missing. */
-static void test_counts_from_first_missing(void **state)
+TEST(counts_from_first_missing)
 {
 	struct node *a = node_new(0), *b = node_new(1);
 
-	(void)state;
 	a->other = b;
 	b->other = a;
 	run_both(a, b, 2 * STARTUP);
@@ -399,12 +387,11 @@ static void test_counts_from_first_missing(void **state)
 }
 
 /* For a program nobody would answer: there it counts from the end of the timeout. */
-static void test_program_counts_later(void **state)
+TEST(program_counts_later)
 {
 	struct node *b = node_new(1), *a = node_new(0);
 	struct core *core;
 
-	(void)state;
 	a->config.resources[0].address = b->config.resources[0].address = false;
 	for (int i = 0; i < 2; i++) {
 		struct node *n = i ? a : b;
@@ -426,11 +413,10 @@ static void test_program_counts_later(void **state)
 }
 
 /* A lost heartbeat or two: who answers for the address is asked, and nothing else follows. */
-static void test_one_missing(void **state)
+TEST(one_missing)
 {
 	struct node *a = node_new(0), *b = node_new(1);
 
-	(void)state;
 	a->other = b;
 	b->other = a;
 	run_both(a, b, 2 * STARTUP);
@@ -455,11 +441,10 @@ static void test_one_missing(void **state)
  * A7: they do not hear each other, but the address is still answered. Its row stays that of who
  * serves it, and there it goes on when they meet again.
  */
-static void test_row_of_the_other(void **state)
+TEST(row_of_the_other)
 {
 	struct core_group_info info;
 
-	(void)state;
 	for (int first = 0; first < 2; first++) {
 		struct node *a = node_new(0), *b = node_new(1);
 
@@ -507,11 +492,10 @@ static void begin_later_life(struct node *n)
  * A3, X11: without an arbiter a person says that the other node is off, and that is enough to go on
  * alone, until it is heard again: in the life that was meant, or by one word of a later one.
  */
-static void test_said_to_be_off(void **state)
+TEST(said_to_be_off)
 {
 	struct core_event off = {.type = CORE_EVENT_REQUEST};
 
-	(void)state;
 	off.request.kind = REQUEST_FENCE_CONFIRM;
 	for (int later = 0; later < 2; later++) {
 		struct node *a = node_new(0), *b = node_new(1);
@@ -540,38 +524,15 @@ static void test_said_to_be_off(void **state)
 	}
 }
 
-static void test_config(void **state)
+TEST(config)
 {
 	struct node *n = node_new(0);
 	struct core *core;
 
-	(void)state;
 	n->config.nodes[1].votes = 2;
 	assert_int_equal(core_new(&n->config, NULL, NULL, n->now, &core), -EINVAL);
 	n->config.nodes[1].votes = 1;
 	n->config.takeover = TAKEOVER_FENCE;
 	assert_int_equal(core_new(&n->config, NULL, NULL, n->now, &core), -EINVAL);
 	node_free(n);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_starts_alone),
-		cmocka_unit_test(test_needs_arbiter),
-		cmocka_unit_test(test_answered),
-		cmocka_unit_test(test_claimed),
-		cmocka_unit_test(test_answered_while_it_runs),
-		cmocka_unit_test(test_late_step),
-		cmocka_unit_test(test_later_order),
-		cmocka_unit_test(test_other_objects),
-		cmocka_unit_test(test_counts_from_first_missing),
-		cmocka_unit_test(test_program_counts_later),
-		cmocka_unit_test(test_one_missing),
-		cmocka_unit_test(test_row_of_the_other),
-		cmocka_unit_test(test_said_to_be_off),
-		cmocka_unit_test(test_config),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

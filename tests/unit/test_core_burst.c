@@ -64,28 +64,25 @@ static void expect_no_failover(unsigned int nodes, unsigned int frozen)
 	}
 }
 
-static void test_burst(void **state)
+TEST(burst)
 {
-	(void)state;
 	for (unsigned int nodes = 1; nodes < 8; nodes++)
 		expect_no_failover(nodes, 0);
 }
 
 /* Their kernels have to be asked again soon, or their leases run out (K6). */
-static void test_burst_while_agents_stand_still(void **state)
+TEST(burst_while_agents_stand_still)
 {
-	(void)state;
 	for (unsigned int nodes = 1; nodes < 8; nodes++)
 		for (unsigned int frozen = 1; frozen < 7; frozen++)
 			expect_no_failover(nodes, frozen);
 }
 
 /* n1 stands still twice, each time for less than `stall_timeout`. In between the owner does. */
-static void test_two_stalls_are_not_added_up(void **state)
+TEST(two_stalls_are_not_added_up)
 {
 	struct world *w = usual_world();
 
-	(void)state;
 	w->frozen[1] = true;
 	holds_for(w, 0, 3000 * MS);
 	w->frozen[0] = true;
@@ -103,12 +100,11 @@ static void test_two_stalls_are_not_added_up(void **state)
 }
 
 /* One wake-up does for both, and the rate stays. */
-static void test_members_beat_after_the_coordinator(void **state)
+TEST(members_beat_after_the_coordinator)
 {
 	struct world *w = usual_world();
 	unsigned int before[3];
 
-	(void)state;
 	memcpy(before, w->sent, sizeof before);
 	for (int beats = 0; beats < 100; beats++) {
 		for (unsigned int sent = w->sent[0]; w->sent[0] == sent;)
@@ -128,9 +124,8 @@ static void test_members_beat_after_the_coordinator(void **state)
 }
 
 /* Rule D9. Heartbeats take half of what the line carries, and for a moment it stands still. */
-static void test_a_queue_drains(void **state)
+TEST(a_queue_drains)
 {
-	(void)state;
 	for (uint64_t us = 40 * MS; us <= 1000 * MS; us += 40 * MS) {
 		struct world *w = world_at(us % (80 * MS) ? 25 * MS : 50 * MS);
 
@@ -148,11 +143,10 @@ static void test_a_queue_drains(void **state)
 }
 
 /* It is no queue: each beat asks the kernels, so that the loss of a few does no harm. */
-static void test_a_long_line(void **state)
+TEST(a_long_line)
 {
 	struct world *w = world_at(25 * MS);
 
-	(void)state;
 	w->line_us = 110 * MS;
 	run_until(w, 30 * USEC_PER_SEC, NULL);
 	memset(w->seen, 0, sizeof w->seen);
@@ -164,18 +158,4 @@ static void test_a_long_line(void **state)
 	}
 	assert_int_equal(w->seen[EVENT_KERNEL_DOWN], 0);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_burst),
-		cmocka_unit_test(test_burst_while_agents_stand_still),
-		cmocka_unit_test(test_two_stalls_are_not_added_up),
-		cmocka_unit_test(test_members_beat_after_the_coordinator),
-		cmocka_unit_test(test_a_queue_drains),
-		cmocka_unit_test(test_a_long_line),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -304,12 +304,11 @@ static uint64_t any(unsigned int *seed, uint64_t below)
 }
 
 /* SEED and RUNS repeat what was found, or look for more. */
-static void test_any_trouble(void **state)
+TEST(any_trouble)
 {
 	const char *runs = getenv("RUNS"), *first = getenv("SEED");
 	unsigned int from = first ? (unsigned int)atoi(first) : 1, bad = 0;
 
-	(void)state;
 	for (unsigned int k = from; k < from + (runs ? (unsigned int)atoi(runs) : 250); k++) {
 		unsigned int seed = k * 7919U;
 		struct pace pace = {.look_us = any(&seed, 30) * MS,
@@ -336,12 +335,11 @@ static void test_any_trouble(void **state)
 }
 
 /* Two empty copies of one that was used are no new volume: its data are lost, and people decide. */
-static void test_both_disks_replaced(void **state)
+TEST(both_disks_replaced)
 {
 	static const struct pace pace = {.look_us = MS, .connect_us = MS};
 	struct world *w = make(LEASES, &pace);
 
-	(void)state;
 	run(w, 2 * SECOND);
 	assert_true(is_ready(w));
 	for (uint8_t i = 0; i < 2; i++) {
@@ -355,15 +353,4 @@ static void test_both_disks_replaced(void **state)
 	assert_false(w->leave[0].fresh || made.whole[0]);
 	assert_int_equal(owner(w), -1);
 	world_free(w);
-}
-
-int main(int argc, char **argv)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_any_trouble),
-		cmocka_unit_test(test_both_disks_replaced),
-	};
-
-	cmocka_set_test_filter(argc > 1 ? argv[1] : NULL);
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,9 +3,8 @@
 #include "tests/unit/core_stall.h"
 
 /* One of three is down and one is stalled: its kernel's grants keep the third one's lease. */
-static void test_kernel_grants_for_a_stalled_peer(void **state)
+TEST(kernel_grants_for_a_stalled_peer)
 {
-	(void)state;
 	for (int order = 0; order < 2; order++) {
 		struct world *w = world_of(3, 0, 2 * USEC_PER_SEC);
 
@@ -28,11 +27,10 @@ static void test_kernel_grants_for_a_stalled_peer(void **state)
 }
 
 /* Without a kernel path at the stalled one the lease is over as ever. */
-static void test_nobody_grants_without_a_kernel(void **state)
+TEST(nobody_grants_without_a_kernel)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->kernels = calloc(1, sizeof *w->kernels);
 	assert_non_null(w->kernels);
 	for (uint8_t i = 0; i < 3; i++) {
@@ -52,12 +50,11 @@ static void test_nobody_grants_without_a_kernel(void **state)
 	world_free(w);
 }
 
-static void test_table(void **state)
+TEST(table)
 {
 	struct world *w = world_of(3, 0, 2 * USEC_PER_SEC);
 	struct delegation d, then;
 
-	(void)state;
 	core_delegation(w->core[1], &d);
 	assert_int_equal(d.incarnation[0], self_of(w, 0).incarnation);
 	assert_int_equal(d.incarnation[1], 0);
@@ -114,9 +111,8 @@ static bool exclude_and_freeze(uint8_t node, int budget, unsigned int how)
 	return frozen;
 }
 
-static void test_frozen_between_any_two_actions(void **state)
+TEST(frozen_between_any_two_actions)
 {
-	(void)state;
 	for (uint8_t node = 0; node < 2; node++)
 		for (int budget = 0; budget < 60; budget++)
 			for (unsigned int how = 0; how < 4; how++)
@@ -124,9 +120,8 @@ static void test_frozen_between_any_two_actions(void **state)
 }
 
 /* The owner itself is frozen between two actions while it takes over, loses, or joins. */
-static void test_frozen_owner_between_any_two_actions(void **state)
+TEST(frozen_owner_between_any_two_actions)
 {
-	(void)state;
 	for (int budget = 0; budget < 60; budget++) {
 		struct world *w = world_of(3, 0, 100 * MS);
 
@@ -143,9 +138,8 @@ static void test_frozen_owner_between_any_two_actions(void **state)
 }
 
 /* Nothing is proven before the kernel has let go, by the node itself (Q1) or to others (L4). */
-static void test_nothing_before_it_is_taken_back(void **state)
+TEST(nothing_before_it_is_taken_back)
 {
-	(void)state;
 	for (uint8_t node = 1; node < 3; node++) {
 		struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 
@@ -167,13 +161,12 @@ static void test_nothing_before_it_is_taken_back(void **state)
 }
 
 /* Only the answer to the delegation that left it out, or to a later one, counts. */
-static void test_answers_to_old_delegations(void **state)
+TEST(answers_to_old_delegations)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 	struct core_event old = {.type = CORE_EVENT_TAKEN_BACK}, bogus = old;
 	struct delegation d;
 
-	(void)state;
 	core_delegation(w->core[1], &d);
 	old.taken_back.number = d.number;
 	w->hold_taken_back[1] = true;
@@ -191,12 +184,11 @@ static void test_answers_to_old_delegations(void **state)
 }
 
 /* What others prove, that it was fenced or has left, waits for it too; then at once. */
-static void test_fenced_before_it_is_taken_back(void **state)
+TEST(fenced_before_it_is_taken_back)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 	struct core_event e = {.type = CORE_EVENT_FENCED};
 
-	(void)state;
 	w->hold_taken_back[1] = w->hold_taken_back[2] = true;
 	e.fenced.incarnation = self_of(w, 0).incarnation;
 	isolate(w, 0, true);
@@ -211,11 +203,10 @@ static void test_fenced_before_it_is_taken_back(void **state)
 }
 
 /* It tells others soon, not just by its next beat. */
-static void test_taken_back_is_told_soon(void **state)
+TEST(taken_back_is_told_soon)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 
-	(void)state;
 	w->hold_taken_back[2] = true;
 	isolate(w, 0, true);
 	run_until(w, 500 * MS, NULL);
@@ -229,12 +220,11 @@ static void test_taken_back_is_told_soon(void **state)
 }
 
 /* A new agent has the maps of the former one, and takes all back before anything (K10, L5). */
-static void test_restart_of_an_agent(void **state)
+TEST(restart_of_an_agent)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 	struct delegation d;
 
-	(void)state;
 	w->dead[1] = true;
 	w->kernels->gone[1] = true;
 	assert_int_not_equal(w->kernels->node[1].peer[0].grant_incarnation, 0);
@@ -257,22 +247,4 @@ static void test_restart_of_an_agent(void **state)
 	assert_true(holds(w, 0));
 	assert_int_equal(peer(w, 0, 1).kernel_known, true);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_kernel_grants_for_a_stalled_peer),
-		cmocka_unit_test(test_nobody_grants_without_a_kernel),
-		cmocka_unit_test(test_table),
-		cmocka_unit_test(test_frozen_between_any_two_actions),
-		cmocka_unit_test(test_frozen_owner_between_any_two_actions),
-		cmocka_unit_test(test_nothing_before_it_is_taken_back),
-		cmocka_unit_test(test_answers_to_old_delegations),
-		cmocka_unit_test(test_fenced_before_it_is_taken_back),
-		cmocka_unit_test(test_taken_back_is_told_soon),
-		cmocka_unit_test(test_restart_of_an_agent),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -59,11 +59,10 @@ static struct core_disk_info disk_of(const struct world *w, uint8_t i)
 	return info;
 }
 
-static void test_together(void **state)
+TEST(together)
 {
 	struct world *w = running();
 
-	(void)state;
 	assert_int_equal(disk_of(w, 0).state, DISK_STATE_WORKS);
 	assert_int_equal(disk_of(w, 0).fresh, 2);
 	assert_false(disk_of(w, 0).held || disk_of(w, 1).held);
@@ -78,33 +77,30 @@ static void test_together(void **state)
 	world_free(w);
 }
 
-static void test_owner_lost(void **state)
+TEST(owner_lost)
 {
 	struct world *w = running();
 
-	(void)state;
 	power_off(w, 0);
 	assert_true(run_until(w, TAKEOVER_US, on_1));
 	stays_on(w, 1, 1000000);
 	world_free(w);
 }
 
-static void test_other_lost(void **state)
+TEST(other_lost)
 {
 	struct world *w = running();
 
-	(void)state;
 	power_off(w, 1);
 	stays_on(w, 0, 1000000);
 	assert_true(disk_of(w, 0).held);
 	world_free(w);
 }
 
-static void test_link_lost(void **state)
+TEST(link_lost)
 {
 	struct world *w = running();
 
-	(void)state;
 	cut_link(w, true);
 	stays_on(w, 0, 1000000);
 	assert_int_equal(w->seen[EVENT_DISK_SEEN], 2);
@@ -115,11 +111,10 @@ static void test_link_lost(void **state)
 }
 
 /* The owner has neither the link nor the disk. */
-static void test_owner_cut_off(void **state)
+TEST(owner_cut_off)
 {
 	struct world *w = running();
 
-	(void)state;
 	w->disk_cut[0] = true;
 	run_until(w, 200000, NULL);
 	cut_link(w, true);
@@ -133,11 +128,10 @@ static void test_owner_cut_off(void **state)
 }
 
 /* What was accepted by one node alone is known to the other one that starts alone after it. */
-static void test_nothing_forgotten(void **state)
+TEST(nothing_forgotten)
 {
 	struct world *w = running();
 
-	(void)state;
 	power_off(w, 1);
 	run_until(w, 300000, NULL);
 	request(w, 0, REQUEST_GROUP_STOP, NODE_NONE);
@@ -155,11 +149,10 @@ static void test_nothing_forgotten(void **state)
 }
 
 /* Who held it dies, and the other one waits for as long as that may have lasted. */
-static void test_holder_lost(void **state)
+TEST(holder_lost)
 {
 	struct world *w = running();
 
-	(void)state;
 	cut_link(w, true);
 	run_until(w, 300000, NULL);
 	assert_true(disk_of(w, 0).held);
@@ -174,11 +167,10 @@ static void test_holder_lost(void **state)
  * Rule B10b: one node after the other is stopped and started. The one that goes last still has a
  * hold from before, and gives it back in time for the other one's lease.
  */
-static void test_stopped_in_turn(void **state)
+TEST(stopped_in_turn)
 {
 	struct world *w = running_for(20 * HOLD_US);
 
-	(void)state;
 	request(w, 0, REQUEST_NODE_STOP, 1);
 	stays_on(w, 0, 300000);
 	request(w, 0, REQUEST_NODE_START, 1);
@@ -194,13 +186,12 @@ static void test_stopped_in_turn(void **state)
  * Rules B8, B12: somebody claims above a node that has written down its first hold, and may have
  * had it, and accepted something, before he died. It reads what that was before it goes on.
  */
-static void test_contested(void **state)
+TEST(contested)
 {
 	struct world *w = running();
 	const struct core_action *a = &w->round[1].action;
 	uint32_t round;
 
-	(void)state;
 	power_off(w, 0);
 	while (!a->disk.beat.hold_us)
 		run_until(w, 100, NULL);
@@ -215,11 +206,10 @@ static void test_contested(void **state)
 }
 
 /* Rule O5: a half goes on with the disk, and only with it. */
-static void test_stop_without_the_disk(void **state)
+TEST(stop_without_the_disk)
 {
 	struct world *w = running();
 
-	(void)state;
 	w->disk_cut[0] = true;
 	run_until(w, 3 * HOLD_US, NULL);
 	request(w, 0, REQUEST_NODE_STOP, 1);
@@ -233,11 +223,10 @@ static void test_stop_without_the_disk(void **state)
 	world_free(w);
 }
 
-static void test_started_apart(void **state)
+TEST(started_apart)
 {
 	struct world *w = two_nodes(HOLD_US);
 
-	(void)state;
 	cut_link(w, true);
 	run_until(w, 3000000, NULL);
 	assert_int_equal(owner(w), 0);
@@ -246,11 +235,10 @@ static void test_started_apart(void **state)
 }
 
 /* Rule B9: what a killed agent has left running still has its hold, until it has stopped. */
-static void test_agent_restarted(void **state)
+TEST(agent_restarted)
 {
 	struct world *w = running();
 
-	(void)state;
 	cut_link(w, true);
 	run_until(w, 300000, NULL);
 	w->dead[0] = true;
@@ -269,11 +257,10 @@ static void test_agent_restarted(void **state)
 }
 
 /* Rule B3: it finds in its slot what it did not write. While the nodes are together that is all. */
-static void test_name_taken(void **state)
+TEST(name_taken)
 {
 	struct world *w = running();
 
-	(void)state;
 	w->doubled[0] = true;
 	stays_on(w, 0, 500000);
 	assert_int_equal(disk_of(w, 0).state, DISK_STATE_TAKEN);
@@ -284,11 +271,10 @@ static void test_name_taken(void **state)
 }
 
 /* Rule B3a: one node uses a copy of the disk, and is stopped so that this can be mended. */
-static void test_copy_is_mended(void **state)
+TEST(copy_is_mended)
 {
 	struct world *w = running();
 
-	(void)state;
 	memcpy(w->copy, w->slot, sizeof w->copy);
 	w->uses_copy[1] = true;
 	stays_on(w, 0, 500000);
@@ -311,11 +297,10 @@ static void forget_all(struct world *w)
 }
 
 /* Both machines were installed anew, and the disk was kept. */
-static void test_installed_anew(void **state)
+TEST(installed_anew)
 {
 	struct world *w = running();
 
-	(void)state;
 	for (int i = 0; i < 3; i++) {
 		power_off(w, 0);
 		boot(w, 0);
@@ -337,11 +322,10 @@ static void test_installed_anew(void **state)
 }
 
 /* Rule B9: the disk answers late, but is waited for: who is in a view could not begin above. */
-static void test_installed_anew_slowly(void **state)
+TEST(installed_anew_slowly)
 {
 	struct world *w = running();
 
-	(void)state;
 	run_until(w, 500000, NULL);
 	w->disk_cut[0] = w->disk_cut[1] = true;
 	forget_all(w);
@@ -358,11 +342,10 @@ static void test_installed_anew_slowly(void **state)
  * Rule B12a: what a half accepted before both were installed anew, such as maintenance mode, is
  * not found again by who goes on alone later.
  */
-static void test_former_rows(void **state)
+TEST(former_rows)
 {
 	struct world *w = running();
 
-	(void)state;
 	power_off(w, 1);
 	run_until(w, 300000, NULL);
 	request(w, 0, REQUEST_CLUSTER_SUSPEND, NODE_NONE);
@@ -382,12 +365,11 @@ static void test_former_rows(void **state)
  * Rule B3b: the disk is set back to a snapshot from before node 0 had the hold, which cannot reach
  * it just now. Node 1 starts, and finds no trace of it.
  */
-static void test_hold_is_lost(void **state)
+TEST(hold_is_lost)
 {
 	struct world *w = running();
 	struct disk_beat older[N_MAX];
 
-	(void)state;
 	memcpy(older, w->slot, sizeof older);
 	power_off(w, 1);
 	run_until(w, 300000, NULL);
@@ -405,12 +387,11 @@ static void test_hold_is_lost(void **state)
 }
 
 /* And who has the hold writes again what only the disk could tell the other one. */
-static void test_set_back(void **state)
+TEST(set_back)
 {
 	struct world *w = running();
 	struct core_event e = {.type = CORE_EVENT_DISK, .disk.result = -ESTALE};
 
-	(void)state;
 	power_off(w, 1);
 	run_until(w, 300000, NULL);
 	while (w->round[0].at.us == UINT64_MAX)
@@ -426,12 +407,11 @@ static void test_set_back(void **state)
 }
 
 /* A copy of the machine that holds it, with its state: it must not take the vote from him. */
-static void test_copy_of_the_holder(void **state)
+TEST(copy_of_the_holder)
 {
 	struct world *w = running();
 	struct world *copy = world_new(2, 0);
 
-	(void)state;
 	power_off(w, 1);
 	run_until(w, 500000, NULL);
 	assert_true(disk_of(w, 0).held);
@@ -455,11 +435,10 @@ static void test_copy_of_the_holder(void **state)
 }
 
 /* Rule B13: a group did not stop there, and only that stands in the way. */
-static void test_told_to_end(void **state)
+TEST(told_to_end)
 {
 	struct world *w = running();
 
-	(void)state;
 	w->fail_stop[0] = true;
 	request(w, 0, REQUEST_GROUP_MOVE, 1);
 	run_until(w, 200000, NULL);
@@ -469,33 +448,4 @@ static void test_told_to_end(void **state)
 	assert_int_equal(w->seen[EVENT_DISK_ORDER], 1);
 	assert_int_equal(w->power[0], FINAL_REBOOT);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_together),
-		cmocka_unit_test(test_owner_lost),
-		cmocka_unit_test(test_other_lost),
-		cmocka_unit_test(test_link_lost),
-		cmocka_unit_test(test_owner_cut_off),
-		cmocka_unit_test(test_nothing_forgotten),
-		cmocka_unit_test(test_holder_lost),
-		cmocka_unit_test(test_started_apart),
-		cmocka_unit_test(test_agent_restarted),
-		cmocka_unit_test(test_name_taken),
-		cmocka_unit_test(test_copy_of_the_holder),
-		cmocka_unit_test(test_told_to_end),
-		cmocka_unit_test(test_stopped_in_turn),
-		cmocka_unit_test(test_stop_without_the_disk),
-		cmocka_unit_test(test_installed_anew),
-		cmocka_unit_test(test_installed_anew_slowly),
-		cmocka_unit_test(test_copy_is_mended),
-		cmocka_unit_test(test_contested),
-		cmocka_unit_test(test_former_rows),
-		cmocka_unit_test(test_hold_is_lost),
-		cmocka_unit_test(test_set_back),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,11 +4,10 @@
 
 /* ---- G8 ---- */
 
-static void test_manual_failover(void **state)
+TEST(manual_failover)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.groups[0].failover_manual = true;
 	start_all(w);
 	assert_int_equal(place(w, 0), 0);
@@ -31,11 +30,10 @@ static void test_manual_failover(void **state)
 	world_free(w);
 }
 
-static void test_manual_failover_after_a_failure(void **state)
+TEST(manual_failover_after_a_failure)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.groups[0].failover_manual = true;
 	start_all(w);
 	lose(w, 0, 1);
@@ -54,11 +52,10 @@ static void test_manual_failover_after_a_failure(void **state)
 
 /* ---- G9 ---- */
 
-static void test_failback(void **state)
+TEST(failback)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.groups[0].failback = true;
 	start_all(w);
 	power_off(w, 0);
@@ -79,12 +76,11 @@ static void test_failback(void **state)
 	world_free(w);
 }
 
-static void test_failback_keeps_away_from_a_failure(void **state)
+TEST(failback_keeps_away_from_a_failure)
 {
 	struct world *w = two_groups(3, 0);
 	unsigned int starts;
 
-	(void)state;
 	w->config.groups[0].failback = true;
 	w->config.groups[0].failover_limit = 2;
 	w->config.groups[0].failover_window_us = 10 * SECOND;
@@ -108,12 +104,11 @@ static void test_failback_keeps_away_from_a_failure(void **state)
 }
 
 /* What is online is not taken away while it could not be given: an absent node lacks its proof. */
-static void test_failback_waits_for_proofs(void **state)
+TEST(failback_waits_for_proofs)
 {
 	struct world *w = two_groups(4, 0);
 	struct core_event e = {.type = CORE_EVENT_FENCED};
 
-	(void)state;
 	w->config.takeover = TAKEOVER_FENCE;
 	w->config.groups[0].failback = true;
 	w->config.nodes[1].votes = 3;
@@ -137,11 +132,10 @@ static void test_failback_waits_for_proofs(void **state)
 
 /* ---- G10 ---- */
 
-static void test_failover_limit(void **state)
+TEST(failover_limit)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.groups[0].failover_limit = 1;
 	w->config.groups[0].failover_window_us = 3 * SECOND;
 	start_all(w);
@@ -164,11 +158,10 @@ static void test_failover_limit(void **state)
 	world_free(w);
 }
 
-static void test_failover_limit_window(void **state)
+TEST(failover_limit_window)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.groups[0].failover_limit = 1;
 	w->config.groups[0].failover_window_us = 10 * SECOND;
 	start_all(w);
@@ -186,12 +179,11 @@ static void test_failover_limit_window(void **state)
 /* ---- G20 ---- */
 
 /* Nothing starts anywhere: tried again by itself, ever more slowly, until the cause is gone. */
-static void test_tried_again(void **state)
+TEST(tried_again)
 {
 	struct world *w = two_groups(3, 0);
 	uint64_t before, after;
 
-	(void)state;
 	for (int i = 0; i < 3; i++)
 		w->broken[i] = 1U << 1;
 	start_all(w);
@@ -216,12 +208,11 @@ static void test_tried_again(void **state)
 }
 
 /* It starts well, and ends a second later: neither at full speed through all nodes nor given up. */
-static void test_ends_soon_after_each_start(void **state)
+TEST(ends_soon_after_each_start)
 {
 	struct world *w = two_groups(3, 0);
 	unsigned int minutes[4], starts;
 
-	(void)state;
 	start_all(w);
 	for (int m = 0; m < 4; m++) {
 		starts = w->starts;
@@ -260,11 +251,10 @@ static struct world *excluded(bool absolute, uint8_t n, uint8_t witnesses)
 	return w;
 }
 
-static void test_absolute_exclusion(void **state)
+TEST(absolute_exclusion)
 {
 	struct world *w = excluded(true, 3, 1); /* two nodes and a witness */
 
-	(void)state;
 	assert_int_equal(place(w, 0), 0);
 	assert_int_equal(place(w, 1), 1);
 	assert_int_equal(command(w, REQUEST_GROUP_MOVE, 0, 1), ANSWER_EXCLUDED);
@@ -287,11 +277,10 @@ static void test_absolute_exclusion(void **state)
 	world_free(w);
 }
 
-static void test_absolute_exclusion_of_what_does_not_stop(void **state)
+TEST(absolute_exclusion_of_what_does_not_stop)
 {
 	struct world *w = excluded(true, 3, 0);
 
-	(void)state;
 	w->stuck[0] = 1U << 0;
 	command(w, REQUEST_GROUP_STOP, NODE_NONE, 0); /* may be running on n0 still */
 	assert_int_equal(look(w, 0).state, GROUP_STOP_FAILED);
@@ -302,11 +291,10 @@ static void test_absolute_exclusion_of_what_does_not_stop(void **state)
 	world_free(w);
 }
 
-static void test_normal_exclusion(void **state)
+TEST(normal_exclusion)
 {
 	struct world *w = excluded(false, 3, 1);
 
-	(void)state;
 	assert_int_equal(place(w, 0), 0);
 	assert_int_equal(place(w, 1), 1);
 	power_off(w, 1);
@@ -314,24 +302,4 @@ static void test_normal_exclusion(void **state)
 	assert_int_equal(place(w, 0), 0);
 	assert_int_equal(place(w, 1), 0); /* rather together than not at all */
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_manual_failover),
-		cmocka_unit_test(test_manual_failover_after_a_failure),
-		cmocka_unit_test(test_failback),
-		cmocka_unit_test(test_failback_keeps_away_from_a_failure),
-		cmocka_unit_test(test_failback_waits_for_proofs),
-		cmocka_unit_test(test_failover_limit),
-		cmocka_unit_test(test_failover_limit_window),
-		cmocka_unit_test(test_tried_again),
-		cmocka_unit_test(test_ends_soon_after_each_start),
-		cmocka_unit_test(test_absolute_exclusion),
-		cmocka_unit_test(test_absolute_exclusion_of_what_does_not_stop),
-		cmocka_unit_test(test_normal_exclusion),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

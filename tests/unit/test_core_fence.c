@@ -6,11 +6,10 @@
 #include "tests/unit/core_fencing.h"
 
 /* X7b: an order that a person ends, by his word or for maintenance, never switches a server on. */
-static void test_person_at_work(void **state)
+TEST(person_at_work)
 {
 	static const enum request_kind kinds[] = {REQUEST_FENCE_CONFIRM, REQUEST_CLUSTER_SUSPEND};
 
-	(void)state;
 	for (size_t i = 0; i < 2; i++) {
 		struct world *w = fence_config(3);
 
@@ -29,12 +28,11 @@ static void test_person_at_work(void **state)
 }
 
 /* X1, X5, Q2: ordered, confirmed, then taken over; never before. */
-static void test_owner_lost(void **state)
+TEST(owner_lost)
 {
 	struct world *w = fence_world(3);
 	uint64_t life;
 
-	(void)state;
 	life = self(w, 0).incarnation;
 	power_off(w, 0);
 	assert_true(run_until(w, 500 * MS, at_work));
@@ -56,11 +54,10 @@ static void test_owner_lost(void **state)
 }
 
 /* An owner that hangs goes on as soon as it can: it must be off before. */
-static void test_owner_hangs(void **state)
+TEST(owner_hangs)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	w->frozen[0] = true;
 	assert_true(run_until(w, 500 * MS, at_work));
 	assert_true(run_until(w, 500 * MS, on_1));
@@ -69,11 +66,10 @@ static void test_owner_hangs(void **state)
 }
 
 /* X13: what is only cut off from its disks answers for its addresses while its lease lasts. */
-static void test_cut_off_from_storage(void **state)
+TEST(cut_off_from_storage)
 {
 	struct world *w = fence_config(3);
 
-	(void)state;
 	w->strict = false;
 	w->device_us = MS;
 	w->config.fence_tie = false;
@@ -101,11 +97,10 @@ static void test_cut_off_from_storage(void **state)
 }
 
 /* Q3: who has left in good order is not fenced. */
-static void test_left(void **state)
+TEST(left)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	leave(w, 0);
 	assert_true(run_until(w, 500 * MS, on_1));
 	run_until(w, 3 * USEC_PER_SEC, NULL);
@@ -115,11 +110,10 @@ static void test_left(void **state)
 }
 
 /* X1: nothing of it must fail over. */
-static void test_held_nothing(void **state)
+TEST(held_nothing)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	power_off(w, 2);
 	no_outage(w, 0, 3 * USEC_PER_SEC);
 	assert_int_equal(orders(w) + w->seen[EVENT_FENCE_ORDERED], 0);
@@ -127,11 +121,10 @@ static void test_held_nothing(void **state)
 }
 
 /* G3: what runs is not stopped by a move that would have to wait for somebody to be fenced. */
-static void test_move_waits_for_nobody(void **state)
+TEST(move_waits_for_nobody)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	power_off(w, 2);
 	no_outage(w, 0, USEC_PER_SEC);
 	request(w, 0, REQUEST_GROUP_MOVE, 1);
@@ -145,9 +138,8 @@ static void test_move_waits_for_nobody(void **state)
 }
 
 /* O5: a service is not stopped for good; that it waits for a device that works is no reason. */
-static void test_stop_waits_for_no_person(void **state)
+TEST(stop_waits_for_no_person)
 {
-	(void)state;
 	for (int works = 0; works < 2; works++) {
 		struct world *w = fence_world(4);
 
@@ -171,11 +163,10 @@ static void test_stop_waits_for_no_person(void **state)
 }
 
 /* X1: nor while nothing is wanted. */
-static void test_nothing_wanted(void **state)
+TEST(nothing_wanted)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	request(w, 1, REQUEST_GROUP_STOP, NODE_NONE);
 	run_until(w, 500 * MS, NULL);
 	assert_int_equal(w->last_answer, ANSWER_ACCEPTED);
@@ -188,11 +179,10 @@ static void test_nothing_wanted(void **state)
 }
 
 /* X5: the coordinator's own check is an error, another member's is not; that one dies at work. */
-static void test_executor_dies(void **state)
+TEST(executor_dies)
 {
 	struct world *w = fence_config(3);
 
-	(void)state;
 	w->config.nodes[1].votes = 3; /* enough alone */
 	fence_boot(w);
 	w->device_us = 200 * MS;
@@ -216,11 +206,10 @@ static void test_executor_dies(void **state)
 }
 
 /* X5: who has failed at every level is replaced by somebody who can. */
-static void test_executor_is_replaced(void **state)
+TEST(executor_is_replaced)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	w->unable[1] = true;
 	power_off(w, 0);
 	assert_true(run_until(w, 2 * USEC_PER_SEC, on_1));
@@ -231,12 +220,11 @@ static void test_executor_is_replaced(void **state)
 }
 
 /* X7: the second level, after each try of the first one. */
-static void test_second_level(void **state)
+TEST(second_level)
 {
 	static const uint8_t expected[] = {0, 0, 1};
 	struct world *w = fence_config(3);
 
-	(void)state;
 	w->config.fence_retries = 1;
 	fence_boot(w);
 	w->device[0][0] = DEVICE_FAILS;
@@ -251,11 +239,10 @@ static void test_second_level(void **state)
 }
 
 /* X7a: off, but nobody has read it. */
-static void test_not_read(void **state)
+TEST(not_read)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	w->device[0][0] = w->device[0][1] = DEVICE_UNREAD;
 	w->frozen[0] = true;
 	nobody_has_it(w, 10 * USEC_PER_SEC);
@@ -265,12 +252,11 @@ static void test_not_read(void **state)
 }
 
 /* X7: an error, and again, for ever; nothing is taken over, whatever time passes. */
-static void test_every_level_fails(void **state)
+TEST(every_level_fails)
 {
 	struct world *w = fence_world(3);
 	unsigned int before;
 
-	(void)state;
 	w->device[0][0] = w->device[0][1] = DEVICE_FAILS;
 	power_off(w, 0);
 	nobody_has_it(w, 2 * USEC_PER_SEC);
@@ -286,11 +272,10 @@ static void test_every_level_fails(void **state)
 }
 
 /* X7: one that never answers is given up, and counts as failed. */
-static void test_no_answer(void **state)
+TEST(no_answer)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	w->device[0][0] = DEVICE_SILENT;
 	power_off(w, 0);
 	nobody_has_it(w, 5 * USEC_PER_SEC);
@@ -300,11 +285,10 @@ static void test_no_answer(void **state)
 }
 
 /* X3: heard again before the device has acted. */
-static void test_heard_again(void **state)
+TEST(heard_again)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	w->device_us = 300 * MS;
 	isolate(w, 0, true);
 	assert_true(run_until(w, 500 * MS, at_work));
@@ -323,11 +307,10 @@ static void test_heard_again(void **state)
 }
 
 /* X3, Q5: it is heard, though it does not hear: it stops, says so, and need not be switched off. */
-static void test_heard_one_way(void **state)
+TEST(heard_one_way)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	w->device_us = 300 * MS;
 	isolate(w, 0, true);
 	assert_true(run_until(w, 500 * MS, at_work));
@@ -342,11 +325,10 @@ static void test_heard_one_way(void **state)
 }
 
 /* X3a: it is heard, and its stop hangs: it has its time, and is then switched off. */
-static void test_heard_and_hangs(void **state)
+TEST(heard_and_hangs)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	w->slow[0] = 0xff;
 	w->cut[1][0] = w->cut[2][0] = true;
 	run_until(w, w->config.resources[0].stop_timeout_us, NULL);
@@ -357,11 +339,10 @@ static void test_heard_and_hangs(void **state)
 }
 
 /* X3: too late for the device; what it says counts, and it is not asked again. */
-static void test_late_result(void **state)
+TEST(late_result)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	w->device_us = 300 * MS;
 	w->deaf = true;
 	isolate(w, 0, true);
@@ -377,11 +358,10 @@ static void test_late_result(void **state)
 }
 
 /* O1: no automatic action. */
-static void test_suspended(void **state)
+TEST(suspended)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	request(w, 1, REQUEST_CLUSTER_SUSPEND, NODE_NONE);
 	run_until(w, 500 * MS, NULL);
 	assert_int_equal(w->last_answer, ANSWER_ACCEPTED);
@@ -395,11 +375,10 @@ static void test_suspended(void **state)
 }
 
 /* X7b: on again, for which nothing waits; the old owner joins and takes nothing back. */
-static void test_reboot(void **state)
+TEST(reboot)
 {
 	struct world *w = fence_config(3);
 
-	(void)state;
 	w->config.fence_reboot = true;
 	fence_boot(w);
 	w->device_us = 200 * MS;
@@ -414,11 +393,10 @@ static void test_reboot(void **state)
 	world_free(w);
 }
 
-static void test_off_stays_off(void **state)
+TEST(off_stays_off)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	power_off(w, 0);
 	assert_true(run_until(w, USEC_PER_SEC, on_1));
 	no_outage(w, 1, 3 * USEC_PER_SEC);
@@ -427,11 +405,10 @@ static void test_off_stays_off(void **state)
 }
 
 /* A later life is another one: its loss needs a proof of its own. */
-static void test_each_life_its_own(void **state)
+TEST(each_life_its_own)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	power_off(w, 0);
 	assert_true(run_until(w, USEC_PER_SEC, on_1));
 	boot(w, 0);
@@ -457,12 +434,11 @@ static bool on_2(const struct world *w)
  * present one; node 1 has been with that, and has forgotten it. No wait for a lease stands in for a
  * proof.
  */
-static void test_forgotten_life(void **state)
+TEST(forgotten_life)
 {
 	struct world *w = fence_config(3);
 	unsigned int before;
 
-	(void)state;
 	w->config.fence_tie = w->config.nodes[0].hosts = false;
 	w->config.groups[0].n_nodes = 2;
 	w->config.groups[0].nodes[0] = 2;
@@ -497,12 +473,11 @@ static void test_forgotten_life(void **state)
 }
 
 /* X12, Q2: what somebody else has confirmed counts without an order. */
-static void test_result_of_another(void **state)
+TEST(result_of_another)
 {
 	struct world *w = fence_world(3);
 	struct core_event e = {.type = CORE_EVENT_FENCED};
 
-	(void)state;
 	e.fenced.node = 0;
 	e.fenced.incarnation = self(w, 0).incarnation;
 	w->device[0][0] = w->device[0][1] = DEVICE_FAILS;
@@ -514,11 +489,10 @@ static void test_result_of_another(void **state)
 }
 
 /* X1: no device of it: only a person helps, who is not believed while it is heard (X11). */
-static void test_person(void **state)
+TEST(person)
 {
 	struct world *w = fence_config(3);
 
-	(void)state;
 	w->config.fence_tie = false;
 	w->config.nodes[0].n_fence_levels = 0;
 	fence_boot(w);
@@ -535,38 +509,4 @@ static void test_person(void **state)
 	assert_int_equal(w->seen[EVENT_FENCE_BY_PERSON], 1);
 	assert_true(fencing(w, 2, 0).confirmed_by_person);
 	world_free(w);
-}
-
-int main(void)
-{
-	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_owner_lost),
-		cmocka_unit_test(test_person_at_work),
-		cmocka_unit_test(test_owner_hangs),
-		cmocka_unit_test(test_cut_off_from_storage),
-		cmocka_unit_test(test_left),
-		cmocka_unit_test(test_held_nothing),
-		cmocka_unit_test(test_move_waits_for_nobody),
-		cmocka_unit_test(test_stop_waits_for_no_person),
-		cmocka_unit_test(test_nothing_wanted),
-		cmocka_unit_test(test_executor_dies),
-		cmocka_unit_test(test_executor_is_replaced),
-		cmocka_unit_test(test_second_level),
-		cmocka_unit_test(test_not_read),
-		cmocka_unit_test(test_every_level_fails),
-		cmocka_unit_test(test_no_answer),
-		cmocka_unit_test(test_heard_again),
-		cmocka_unit_test(test_heard_one_way),
-		cmocka_unit_test(test_heard_and_hangs),
-		cmocka_unit_test(test_late_result),
-		cmocka_unit_test(test_suspended),
-		cmocka_unit_test(test_reboot),
-		cmocka_unit_test(test_off_stays_off),
-		cmocka_unit_test(test_each_life_its_own),
-		cmocka_unit_test(test_forgotten_life),
-		cmocka_unit_test(test_result_of_another),
-		cmocka_unit_test(test_person),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

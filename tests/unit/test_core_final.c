@@ -2,11 +2,10 @@
 /* When nothing else helps: final actions (G14, G15, F1, F2), in small stories. */
 #include "tests/unit/core_groups.h"
 
-static void test_final_none(void **state)
+TEST(final_none)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.resources[1].failovers = 0;
 	w->config.resources[1].start_retries = 2;
 	w->broken[0] = 1U << 1;
@@ -30,11 +29,10 @@ static void test_final_none(void **state)
 	world_free(w);
 }
 
-static void test_final_none_until_a_node_comes(void **state)
+TEST(final_none_until_a_node_comes)
 {
 	struct world *w = two_groups(3, 1);
 
-	(void)state;
 	w->broken[0] = 1U << 1;
 	start_all(w);
 	assert_int_equal(place(w, 0), 1);
@@ -52,11 +50,10 @@ static void test_final_none_until_a_node_comes(void **state)
 	world_free(w);
 }
 
-static void test_final_after_failovers(void **state)
+TEST(final_after_failovers)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.resources[1].failovers = 1;
 	w->broken[0] = w->broken[1] = 1U << 1;
 	start_all(w);
@@ -67,11 +64,10 @@ static void test_final_after_failovers(void **state)
 	world_free(w);
 }
 
-static void test_final_continue(void **state)
+TEST(final_continue)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.resources[0].failovers = 0;
 	w->config.resources[0].start_final = FINAL_CONTINUE;
 	w->broken[0] = 1U << 0;
@@ -85,11 +81,10 @@ static void test_final_continue(void **state)
 	world_free(w);
 }
 
-static void test_final_stop_group(void **state)
+TEST(final_stop_group)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.resources[1].failovers = 0;
 	w->config.resources[1].start_final = FINAL_STOP_GROUP;
 	w->broken[1] = 1U << 1;
@@ -113,11 +108,10 @@ static void test_final_stop_group(void **state)
 
 /* ---- G15, F1, F2 ---- */
 
-static void test_stop_retries(void **state)
+TEST(stop_retries)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.resources[1].stop_retries = 2;
 	start_all(w);
 	w->misses[0] = 2;
@@ -134,12 +128,11 @@ static void test_stop_retries(void **state)
 	world_free(w);
 }
 
-static void test_stop_failure_shuts_down(void **state)
+TEST(stop_failure_shuts_down)
 {
 	struct world *w = two_groups(3, 0);
 	struct core_peer_info info;
 
-	(void)state;
 	w->config.resources[1].stop_final = FINAL_SHUTDOWN;
 	start_all(w);
 	w->stuck[0] = 1U << 1;
@@ -158,12 +151,11 @@ static void test_stop_failure_shuts_down(void **state)
 	world_free(w);
 }
 
-static void test_start_failure_stops_the_service(void **state)
+TEST(start_failure_stops_the_service)
 {
 	struct world *w = two_groups(3, 0);
 	struct core_peer_info info;
 
-	(void)state;
 	w->config.resources[1].failovers = 0;
 	w->config.resources[1].start_final = FINAL_STOP_SERVICE;
 	start_all(w);
@@ -184,11 +176,10 @@ static void test_start_failure_stops_the_service(void **state)
 	world_free(w);
 }
 
-static void test_reboot_after_a_good_stop(void **state)
+TEST(reboot_after_a_good_stop)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.resources[1].failovers = 0;
 	w->config.resources[1].start_final = FINAL_REBOOT;
 	start_all(w);
@@ -202,11 +193,10 @@ static void test_reboot_after_a_good_stop(void **state)
 	world_free(w);
 }
 
-static void test_strong_action_at_once(void **state)
+TEST(strong_action_at_once)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.resources[1].stop_final = FINAL_PANIC;
 	start_all(w);
 	w->stuck[0] = 1U << 1;
@@ -221,11 +211,10 @@ static void test_strong_action_at_once(void **state)
 	world_free(w);
 }
 
-static void test_final_action_suppressed(void **state)
+TEST(final_action_suppressed)
 {
 	static const bool alone[] = {false, true};
 
-	(void)state;
 	for (unsigned int i = 0; i < 2; i++) {
 		struct world *w = two_groups(3, 2); /* only one hosts */
 
@@ -243,11 +232,10 @@ static void test_final_action_suppressed(void **state)
 }
 
 /* The other node is well, but would be no quorum. */
-static void test_final_action_of_half_a_cluster(void **state)
+TEST(final_action_of_half_a_cluster)
 {
 	struct world *w = two_groups(2, 0);
 
-	(void)state;
 	w->config.resources[1].stop_final = FINAL_REBOOT;
 	start_all(w);
 	w->stuck[0] = 1U << 1;
@@ -258,11 +246,10 @@ static void test_final_action_of_half_a_cluster(void **state)
 	world_free(w);
 }
 
-static void test_stop_failure_continues(void **state)
+TEST(stop_failure_continues)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.resources[1].stop_final = FINAL_CONTINUE;
 	start_all(w);
 	w->stuck[0] = 1U << 1;
@@ -271,25 +258,4 @@ static void test_stop_failure_continues(void **state)
 	assert_int_equal(state_of(w, 1, 0), RESOURCE_STOP_FAILED);
 	assert_int_equal(place(w, 0), -1); /* but nobody else has it */
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_final_none),
-		cmocka_unit_test(test_final_none_until_a_node_comes),
-		cmocka_unit_test(test_final_after_failovers),
-		cmocka_unit_test(test_final_continue),
-		cmocka_unit_test(test_final_stop_group),
-		cmocka_unit_test(test_stop_retries),
-		cmocka_unit_test(test_stop_failure_shuts_down),
-		cmocka_unit_test(test_start_failure_stops_the_service),
-		cmocka_unit_test(test_reboot_after_a_good_stop),
-		cmocka_unit_test(test_strong_action_at_once),
-		cmocka_unit_test(test_final_action_suppressed),
-		cmocka_unit_test(test_final_action_of_half_a_cluster),
-		cmocka_unit_test(test_stop_failure_continues),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -26,11 +26,10 @@ static void verdict(struct world *w, uint8_t node, uint16_t monitor, enum monito
 	run_until(w, SECOND / 2, NULL);
 }
 
-static void test_unfit_node(void **state)
+TEST(unfit_node)
 {
 	struct world *w = two_groups(3, 1);
 
-	(void)state;
 	add_monitor(w, true, 3);
 	start_all(w);
 	assert_int_equal(place(w, 0), 0);
@@ -59,11 +58,10 @@ static void obstacle(struct world *w, uint8_t node, enum group_obstacle what)
 }
 
 /* A node on which something is missing is no spare node, and that is known before it is one. */
-static void test_something_is_missing(void **state)
+TEST(something_is_missing)
 {
 	struct world *w = two_groups(4, 1);
 
-	(void)state;
 	start_all(w);
 	assert_int_equal(place(w, 0), 0);
 	obstacle(w, 1, OBSTACLE_MISSING);
@@ -82,12 +80,11 @@ static void test_something_is_missing(void **state)
 }
 
 /* Rule G24: any node may have the address, also one where the group never runs. */
-static void test_conflict_elsewhere(void **state)
+TEST(conflict_elsewhere)
 {
 	struct world *w = two_groups(3, 1);
 	struct core_group_info info;
 
-	(void)state;
 	w->config.groups[0].n_nodes = 2;
 	start_all(w);
 	obstacle(w, 2, OBSTACLE_CONFLICT);
@@ -100,11 +97,10 @@ static void test_conflict_elsewhere(void **state)
 
 /* Rule G24: its address was somebody else's. The first node that finds it free takes it, long
  * before the next attempt (G20). */
-static void test_failed_and_free(void **state)
+TEST(failed_and_free)
 {
 	struct world *w = two_groups(3, 1);
 
-	(void)state;
 	memset(w->fail_start, true, sizeof w->fail_start);
 	start_all(w);
 	run_until(w, SECOND, NULL);
@@ -116,11 +112,10 @@ static void test_failed_and_free(void **state)
 }
 
 /* Where it is missing everywhere, the group waits, and starts as soon as it is there. */
-static void test_missing_everywhere(void **state)
+TEST(missing_everywhere)
 {
 	struct world *w = two_groups(3, 1);
 
-	(void)state;
 	start_all(w);
 	obstacle(w, 1, OBSTACLE_MISSING);
 	power_off(w, 0);
@@ -134,11 +129,10 @@ static void test_missing_everywhere(void **state)
 }
 
 /* Nobody reaches it any more: it goes where it is reached, and only then. */
-static void test_no_link_leads_there(void **state)
+TEST(no_link_leads_there)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	start_all(w);
 	assert_int_equal(place(w, 0), 0);
 	obstacle(w, 1, OBSTACLE_LINK);
@@ -161,11 +155,10 @@ static void test_no_link_leads_there(void **state)
 }
 
 /* It comes back with the link, but ever more rarely to one that comes and goes. */
-static void test_link_returns(void **state)
+TEST(link_returns)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.groups[0].failback = true;
 	w->config.groups[0].failover_limit = 1;
 	start_all(w);
@@ -183,12 +176,11 @@ static void test_link_returns(void **state)
 }
 
 /* A link that is lost every five minutes: that is rare, and for ever. */
-static void test_link_lost_now_and_then(void **state)
+TEST(link_lost_now_and_then)
 {
 	struct world *w = two_groups(3, 0);
 	int returns = 0;
 
-	(void)state;
 	w->config.groups[0].failback = true;
 	start_all(w);
 	for (int i = 0; i < 10; i++) {
@@ -203,11 +195,10 @@ static void test_link_lost_now_and_then(void **state)
 }
 
 /* Who may not be given to another node is not taken away. */
-static void test_no_link_but_manual(void **state)
+TEST(no_link_but_manual)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.groups[0].failover_manual = true;
 	start_all(w);
 	obstacle(w, 0, OBSTACLE_LINK);
@@ -220,11 +211,10 @@ static void test_no_link_but_manual(void **state)
 	world_free(w);
 }
 
-static void test_node_with_an_error_comes_last(void **state)
+TEST(node_with_an_error_comes_last)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	add_monitor(w, false, 7);
 	w->config.groups[0].failback = true;
 	start_all(w);
@@ -246,11 +236,10 @@ static void test_node_with_an_error_comes_last(void **state)
 	world_free(w);
 }
 
-static void test_monitor_stops_a_resource(void **state)
+TEST(monitor_stops_a_resource)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	add_monitor(w, false, 7);
 	w->config.monitors[0].recovery = RECOVER_RESOURCE;
 	w->config.monitors[0].target = 1;
@@ -268,11 +257,10 @@ static void test_monitor_stops_a_resource(void **state)
 }
 
 /* A failover by a monitor counts against the limit, and its cause is known everywhere (G10). */
-static void test_monitor_fails_over(void **state)
+TEST(monitor_fails_over)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	add_monitor(w, false, 7);
 	w->config.monitors[0].recovery = RECOVER_GROUP;
 	w->config.monitors[0].failovers = FAILOVERS_NODES;
@@ -288,24 +276,4 @@ static void test_monitor_fails_over(void **state)
 	assert_int_equal(place(w, 0), 1);
 	assert_int_equal(look(w, 0).intent.failovers, 1);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_unfit_node),
-		cmocka_unit_test(test_something_is_missing),
-		cmocka_unit_test(test_conflict_elsewhere),
-		cmocka_unit_test(test_failed_and_free),
-		cmocka_unit_test(test_missing_everywhere),
-		cmocka_unit_test(test_no_link_leads_there),
-		cmocka_unit_test(test_link_returns),
-		cmocka_unit_test(test_link_lost_now_and_then),
-		cmocka_unit_test(test_no_link_but_manual),
-		cmocka_unit_test(test_node_with_an_error_comes_last),
-		cmocka_unit_test(test_monitor_stops_a_resource),
-		cmocka_unit_test(test_monitor_fails_over),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

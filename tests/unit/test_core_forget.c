@@ -51,9 +51,8 @@ static void restart(struct world *w, uint8_t i)
 }
 
 /* Whichever it is, the coordinator too: back by itself, above all that it had promised. */
-static void test_new_disk(void **state)
+TEST(new_disk)
 {
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++) {
 		struct world *w = world_of(3);
 		uint64_t lives, reserve;
@@ -75,12 +74,11 @@ static void test_new_disk(void **state)
 }
 
 /* Its number is that of a life before, whose stamps are older than its start. */
-static void test_old_copy(void **state)
+TEST(old_copy)
 {
 	struct world *w = world_of(3);
 	struct durable_state copy = w->disk[2];
 
-	(void)state;
 	restart(w, 2);
 	replace(w, 2, &copy);
 	assert_true(run_until(w, 2 * USEC_PER_SEC, all_in));
@@ -89,11 +87,10 @@ static void test_old_copy(void **state)
 }
 
 /* Others have restarted since, and know from their disks whom they had heard. */
-static void test_others_remember(void **state)
+TEST(others_remember)
 {
 	struct world *w = world_of(3);
 
-	(void)state;
 	restart(w, 2);
 	for (uint8_t i = 0; i < 3; i++)
 		power_off(w, i);
@@ -108,14 +105,13 @@ static void test_others_remember(void **state)
 }
 
 /* What was accepted by it and by one that is away is not forgotten by it and a third one. */
-static void test_does_not_count_yet(void **state)
+TEST(does_not_count_yet)
 {
 	struct world *w = world_of(3);
 	struct core_event stop = {.type = CORE_EVENT_REQUEST,
 				  .request = {.kind = REQUEST_GROUP_STOP, .target = NODE_NONE}};
 	struct core_group_info info;
 
-	(void)state;
 	restart(w, 1);
 	power_off(w, 2);
 	run_until(w, 300 * MS, NULL);
@@ -136,11 +132,10 @@ static void test_does_not_count_yet(void **state)
 }
 
 /* One after the other: each learns from those who are there. */
-static void test_two_disks(void **state)
+TEST(two_disks)
 {
 	struct world *w = world_of(3);
 
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++)
 		restart(w, i);
 	for (uint8_t i = 0; i < 3; i++) {
@@ -155,11 +150,10 @@ static void test_two_disks(void **state)
  * It has learned the rows from one that never knew it, before it hears those who did: they do not
  * take it for one that remembers.
  */
-static void test_learned_from_a_stranger(void **state)
+TEST(learned_from_a_stranger)
 {
 	struct world *w = world_of(4);
 
-	(void)state;
 	power_off(w, 3);
 	replace(w, 2, NULL); /* it hears nothing of node 3 */
 	run_until(w, 2 * USEC_PER_SEC, NULL);
@@ -195,12 +189,11 @@ static void hear_of_itself(struct world *w, ha_time stamp)
  * A life with the same number, on a machine that had run for just as long: who was paused knows
  * only that one, and would never hear this one.
  */
-static void test_same_number_and_time(void **state)
+TEST(same_number_and_time)
 {
 	struct world *w = world_of(3);
 	ha_time sent;
 
-	(void)state;
 	power_off(w, 2);
 	isolate(w, 2, true);
 	boot(w, 2);
@@ -214,19 +207,4 @@ static void test_same_number_and_time(void **state)
 	isolate(w, 2, false);
 	assert_true(run_until(w, 2 * USEC_PER_SEC, all_in));
 	world_free(w);
-}
-
-int main(void)
-{
-	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_new_disk),
-		cmocka_unit_test(test_old_copy),
-		cmocka_unit_test(test_others_remember),
-		cmocka_unit_test(test_does_not_count_yet),
-		cmocka_unit_test(test_learned_from_a_stranger),
-		cmocka_unit_test(test_two_disks),
-		cmocka_unit_test(test_same_number_and_time),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,11 +22,10 @@ static struct world *world_with(node_mask mask)
 	return w;
 }
 
-static void test_only_copy_goes_on(void **state)
+TEST(only_copy_goes_on)
 {
 	struct world *w = world_with(1 << 2);
 
-	(void)state;
 	assert_int_equal(w->seen[EVENT_RESOURCE_FOUND], 1);
 	run_until(w, LONG, NULL);
 	assert_int_equal(owner(w), 2);
@@ -36,11 +35,10 @@ static void test_only_copy_goes_on(void **state)
 
 /* As after a boot of all, with a unit that is enabled: the best node's goes on, the others' go, and
  * only then the group starts. */
-static void test_everywhere(void **state)
+TEST(everywhere)
 {
 	struct world *w = world_with(7);
 
-	(void)state;
 	w->slow[2] = 1 << 1;
 	run_until(w, SECOND / 2, NULL);
 	assert_int_equal(w->n_stopped, 2);
@@ -52,9 +50,8 @@ static void test_everywhere(void **state)
 	world_free(w);
 }
 
-static void test_nobody_is_given_it_before_all_have_looked(void **state)
+TEST(nobody_is_given_it_before_all_have_looked)
 {
-	(void)state;
 	for (uint8_t last = 0; last < 2; last++) { /* 0: the coordinator itself */
 		struct world *w = world_new(3, 0);
 
@@ -68,11 +65,10 @@ static void test_nobody_is_given_it_before_all_have_looked(void **state)
 	}
 }
 
-static void test_by_hand_on_a_standby(void **state)
+TEST(by_hand_on_a_standby)
 {
 	struct world *w = world_with(0);
 
-	(void)state;
 	run_until(w, LONG, on_0);
 	tell(w, 1, FOUND_RUNNING);
 	run_until(w, SECOND, NULL);
@@ -91,13 +87,12 @@ static void test_by_hand_on_a_standby(void **state)
 }
 
 /* Rule G24: so is a floating IP that somebody has typed, also where the group never runs. */
-static void test_address_by_hand(void **state)
+TEST(address_by_hand)
 {
 	const struct core_event found = {.type = CORE_EVENT_FOUND,
 					 .found = {0, FOUND_RUNNING, "10.0.0.100 is on eth0"}};
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->config.groups[0].n_nodes = 2;
 	for (uint8_t i = 0; i < 3; i++)
 		boot(w, i);
@@ -114,11 +109,10 @@ static void test_address_by_hand(void **state)
 }
 
 /* An order to stop outlives a boot; what somebody starts after it is his business. */
-static void test_stopped_group(void **state)
+TEST(stopped_group)
 {
 	struct world *w = world_with(0);
 
-	(void)state;
 	run_until(w, LONG, on_0);
 	command(w, 0, REQUEST_GROUP_STOP, NODE_NONE, 0);
 	run_until(w, SECOND, NULL);
@@ -141,11 +135,10 @@ static void test_stopped_group(void **state)
 }
 
 /* A database that began before its file system was mounted has the wrong data. */
-static void test_too_early(void **state)
+TEST(too_early)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->config.resources[0].address = false;
 	for (uint8_t i = 0; i < 3; i++)
 		boot(w, i);
@@ -158,12 +151,11 @@ static void test_too_early(void **state)
 }
 
 /* Both ran: neither is stopped, however long the first one takes to be taken over. */
-static void test_chain_goes_on(void **state)
+TEST(chain_goes_on)
 {
 	struct world *w = world_new(3, 0);
 	struct core_event disk = {.type = CORE_EVENT_FOUND, .found = {0, FOUND_RUNNING, "why"}};
 
-	(void)state;
 	w->config.resources[0].address = false;
 	w->config.resources[0].start_timeout_us = 3600 * SECOND;
 	for (uint8_t i = 0; i < 3; i++)
@@ -184,12 +176,11 @@ static void test_chain_goes_on(void **state)
 
 /* All looks begin together, as with a new configuration, and the answers come in any order: also
  * where the coordinator has given the node the group before it heard that the node looks. */
-static void test_answers_in_any_order(void **state)
+TEST(answers_in_any_order)
 {
 	struct core_event disk = {.type = CORE_EVENT_FOUND, .found = {0, FOUND_LOOKING, "why"}};
 	bool started = false;
 
-	(void)state;
 	for (uint64_t phase = SECOND / 1000; !started; phase += SECOND / 1000) {
 		struct world *w = world_new(3, 0);
 
@@ -218,11 +209,10 @@ static void test_answers_in_any_order(void **state)
 }
 
 /* Nor does anything else start while that is being stopped: it may still write by path. */
-static void test_too_early_and_slow(void **state)
+TEST(too_early_and_slow)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->config.resources[0].address = false;
 	w->config.resources[1].stop_timeout_us = 3600 * SECOND;
 	for (uint8_t i = 0; i < 3; i++)
@@ -243,11 +233,10 @@ static void test_too_early_and_slow(void **state)
 }
 
 /* Without a quorum nobody knows where it belongs. */
-static void test_alone(void **state)
+TEST(alone)
 {
 	struct world *w = world_with(7);
 
-	(void)state;
 	isolate(w, 1, true);
 	run_until(w, LONG, NULL);
 	assert_int_equal(owner(w), 0);
@@ -270,11 +259,10 @@ static struct core_group_info look_at(const struct world *w, uint8_t at)
 }
 
 /* It stays where it runs, goes nowhere else, and starts by itself when that is over. */
-static void test_in_use_on_a_standby(void **state)
+TEST(in_use_on_a_standby)
 {
 	struct world *w = world_with(0);
 
-	(void)state;
 	run_until(w, LONG, on_0);
 	tell(w, 1, FOUND_IN_USE);
 	run_until(w, SECOND, NULL);
@@ -303,11 +291,10 @@ static void test_in_use_on_a_standby(void **state)
 }
 
 /* Who told so, and is silent since, may go on to write: the end of its lease ends none of that. */
-static void test_in_use_on_a_lost_node(void **state)
+TEST(in_use_on_a_lost_node)
 {
 	struct world *w = world_new(5, 0);
 
-	(void)state;
 	for (uint8_t i = 0; i < 5; i++)
 		boot(w, i);
 	run_until(w, LONG, on_0);
@@ -326,25 +313,4 @@ static void test_in_use_on_a_lost_node(void **state)
 	run_until(w, LONG, NULL);
 	assert_int_not_equal(look_at(w, 2).current, NODE_NONE);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_only_copy_goes_on),
-		cmocka_unit_test(test_everywhere),
-		cmocka_unit_test(test_nobody_is_given_it_before_all_have_looked),
-		cmocka_unit_test(test_by_hand_on_a_standby),
-		cmocka_unit_test(test_address_by_hand),
-		cmocka_unit_test(test_stopped_group),
-		cmocka_unit_test(test_too_early),
-		cmocka_unit_test(test_chain_goes_on),
-		cmocka_unit_test(test_too_early_and_slow),
-		cmocka_unit_test(test_answers_in_any_order),
-		cmocka_unit_test(test_alone),
-		cmocka_unit_test(test_in_use_on_a_standby),
-		cmocka_unit_test(test_in_use_on_a_lost_node),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -26,11 +26,10 @@ static void say(struct world *w, const char *verdicts)
 	run_until(w, SECOND, NULL);
 }
 
-static void test_not_before_the_first_check(void **state)
+TEST(not_before_the_first_check)
 {
 	struct world *w = gated(false, false);
 
-	(void)state;
 	assert_int_equal(owner(w), -1);
 	assert_true(w->running[0][2]); /* the other group has no gate */
 	assert_int_equal(look_group(w, 0, 0).blocked, GROUP_BLOCK_UNCHECKED);
@@ -40,11 +39,10 @@ static void test_not_before_the_first_check(void **state)
 	world_free(w);
 }
 
-static void test_goes_and_comes_back(void **state)
+TEST(goes_and_comes_back)
 {
 	struct world *w = gated(true, false);
 
-	(void)state;
 	say(w, "nnn");
 	assert_int_equal(owner(w), 0);
 	say(w, "e  ");
@@ -65,11 +63,10 @@ static void test_goes_and_comes_back(void **state)
 	world_free(w);
 }
 
-static void test_nowhere(void **state)
+TEST(nowhere)
 {
 	struct world *w = gated(false, false);
 
-	(void)state;
 	say(w, "nnn");
 	say(w, "eee");
 	assert_int_equal(owner(w), -1);
@@ -82,11 +79,10 @@ static void test_nowhere(void **state)
 }
 
 /* Nobody else is to have it by itself, so it waits for the node where it was. */
-static void test_manual_failover(void **state)
+TEST(manual_failover)
 {
 	struct world *w = gated(false, true);
 
-	(void)state;
 	say(w, "nnn");
 	say(w, "e  ");
 	assert_int_equal(owner(w), -1);
@@ -101,11 +97,10 @@ static void test_manual_failover(void **state)
 }
 
 /* Rule G8: a restart of the whole cluster is more than a failover. */
-static void test_manual_and_restart_of_all(void **state)
+TEST(manual_and_restart_of_all)
 {
 	struct world *w = gated(false, true);
 
-	(void)state;
 	say(w, "nnn");
 	say(w, "e  ");
 	assert_int_equal(owner(w), -1);
@@ -119,11 +114,10 @@ static void test_manual_and_restart_of_all(void **state)
 }
 
 /* Rule O1: while the cluster is suspended it stays where it is. */
-static void test_suspended(void **state)
+TEST(suspended)
 {
 	struct world *w = gated(false, false);
 
-	(void)state;
 	say(w, "nnn");
 	command(w, 0, REQUEST_CLUSTER_SUSPEND, NODE_NONE, 0);
 	say(w, "e  ");
@@ -166,11 +160,10 @@ static void fail_on(struct world *w, const char *numbers)
 	run_until(w, SECOND, NULL);
 }
 
-static void test_prefers_and_runs_in_any_case(void **state)
+TEST(prefers_and_runs_in_any_case)
 {
 	struct world *w = preferring(false, false);
 
-	(void)state;
 	assert_int_equal(owner(w), 0); /* before anything was checked */
 	fail_on(w, "000");
 	fail_on(w, "100");
@@ -189,11 +182,10 @@ static void test_prefers_and_runs_in_any_case(void **state)
 }
 
 /* One that has not checked yet is neither a reason to go there nor to leave. */
-static void test_prefers_what_is_known(void **state)
+TEST(prefers_what_is_known)
 {
 	struct world *w = preferring(false, false);
 
-	(void)state;
 	for (uint16_t m = 0; m < 2; m++)
 		verdict(w, 1, m, MONITOR_NORMAL);
 	run_until(w, SECOND, NULL);
@@ -212,11 +204,10 @@ static void test_prefers_what_is_known(void **state)
 }
 
 /* Checks that come and go move it as often as its limit says, and then leave it in peace. */
-static void test_prefers_no_more_at_the_limit(void **state)
+TEST(prefers_no_more_at_the_limit)
 {
 	struct world *w = preferring(true, false);
 
-	(void)state;
 	fail_on(w, "000");
 	for (uint8_t i = 1; i < 3; i++) {
 		fail_on(w, "100");
@@ -238,12 +229,11 @@ static void test_prefers_no_more_at_the_limit(void **state)
 }
 
 /* What fails here fails elsewhere too, a little later: it stays. */
-static void test_prefers_after_a_while(void **state)
+TEST(prefers_after_a_while)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m = add_monitor(w);
 
-	(void)state;
 	m->gate = GATE_PREFER;
 	m->gated = 0;
 	m->lag_us = 2 * SECOND;
@@ -262,11 +252,10 @@ static void test_prefers_after_a_while(void **state)
 	world_free(w);
 }
 
-static void test_prefers_by_command_only(void **state)
+TEST(prefers_by_command_only)
 {
 	struct world *w = preferring(false, true);
 
-	(void)state;
 	fail_on(w, "000");
 	fail_on(w, "100");
 	assert_int_equal(owner(w), 0); /* failover is manual */
@@ -277,34 +266,13 @@ static void test_prefers_by_command_only(void **state)
 }
 
 /* The node where it is best is lost: it runs where it is not so good. */
-static void test_prefers_a_node_that_lives(void **state)
+TEST(prefers_a_node_that_lives)
 {
 	struct world *w = preferring(false, false);
 
-	(void)state;
 	fail_on(w, "012");
 	power_off(w, 0);
 	run_until(w, 5 * SECOND, NULL);
 	assert_int_equal(owner(w), 1);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_not_before_the_first_check),
-		cmocka_unit_test(test_goes_and_comes_back),
-		cmocka_unit_test(test_nowhere),
-		cmocka_unit_test(test_manual_failover),
-		cmocka_unit_test(test_manual_and_restart_of_all),
-		cmocka_unit_test(test_suspended),
-		cmocka_unit_test(test_prefers_and_runs_in_any_case),
-		cmocka_unit_test(test_prefers_what_is_known),
-		cmocka_unit_test(test_prefers_no_more_at_the_limit),
-		cmocka_unit_test(test_prefers_after_a_while),
-		cmocka_unit_test(test_prefers_by_command_only),
-		cmocka_unit_test(test_prefers_a_node_that_lives),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

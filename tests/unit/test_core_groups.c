@@ -6,11 +6,10 @@
 
 /* ---- G12 ---- */
 
-static void test_resource_stop_and_start(void **state)
+TEST(resource_stop_and_start)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	start_all(w);
 	w->n_stopped = 0;
 	assert_int_equal(command(w, REQUEST_RESOURCE_STOP, NODE_NONE, 0), ANSWER_ACCEPTED);
@@ -39,11 +38,10 @@ static void test_resource_stop_and_start(void **state)
 	world_free(w);
 }
 
-static void test_resource_start_of_a_stopped_group(void **state)
+TEST(resource_start_of_a_stopped_group)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.groups[0].autostart = false;
 	start_all(w);
 	assert_int_equal(look(w, 0).intent.wanted, WANTED_OFFLINE);
@@ -65,11 +63,10 @@ static uint64_t moved_from(struct world *w, uint8_t kind, uint8_t target)
 }
 
 /* Events name the node that had the group until then. */
-static void test_placed_tells_from_where(void **state)
+TEST(placed_tells_from_where)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	start_all(w);
 	assert_int_equal(moved_from(w, REQUEST_GROUP_MOVE, 1), 0);
 	assert_int_equal(moved_from(w, REQUEST_GROUP_MOVE, 2), 1);
@@ -80,11 +77,10 @@ static void test_placed_tells_from_where(void **state)
 }
 
 /* Rule G29: who has just had the address need not be asked again whether somebody else has it. */
-static void test_handed_over(void **state)
+TEST(handed_over)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	start_all(w);
 	assert_false(w->proven[0]);
 	(void)moved_from(w, REQUEST_GROUP_MOVE, 1);
@@ -103,11 +99,10 @@ static void test_handed_over(void **state)
 }
 
 /* It starts nowhere: that says nothing of other hosts, however often it is tried. */
-static void test_not_handed_over(void **state)
+TEST(not_handed_over)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->fail_start[0] = true;
 	start_all(w);
 	assert_int_equal(place(w, 0), 1);
@@ -116,12 +111,11 @@ static void test_not_handed_over(void **state)
 }
 
 /* Bits on disk belong to names (rule P5). */
-static void test_stopped_resources_by_name(void **state)
+TEST(stopped_resources_by_name)
 {
 	struct world *w = two_groups(3, 0);
 	struct core_config *c = &w->config;
 
-	(void)state;
 	start_all(w);
 	assert_int_equal(command(w, REQUEST_RESOURCE_STOP, NODE_NONE, 3), ANSWER_ACCEPTED);
 	for (uint8_t i = 0; i < 3; i++)
@@ -146,13 +140,12 @@ static void test_stopped_resources_by_name(void **state)
 }
 
 /* A stop that failed is never followed by a start elsewhere without a proof. */
-static void test_resource_that_does_not_stop_blocks(void **state)
+TEST(resource_that_does_not_stop_blocks)
 {
 	struct world *w = two_groups(3, 0);
 	struct core_event e = {.type = CORE_EVENT_FENCED};
 	struct core_group_info info;
 
-	(void)state;
 	start_all(w);
 	w->stuck[0] = 1U << 1;
 	assert_int_equal(command(w, REQUEST_RESOURCE_STOP, NODE_NONE, 1), ANSWER_ACCEPTED);
@@ -188,11 +181,10 @@ static struct world *waiting(bool go_on)
 	return w;
 }
 
-static void test_wait_for_another_group(void **state)
+TEST(wait_for_another_group)
 {
 	struct world *w = waiting(false);
 
-	(void)state;
 	start_all(w);
 	assert_int_equal(look(w, 1).blocked, GROUP_BLOCK_WAIT);
 	assert_int_equal(look(w, 1).waits_for, 0);
@@ -209,11 +201,10 @@ static void test_wait_for_another_group(void **state)
 	world_free(w);
 }
 
-static void test_wait_cancelled(void **state)
+TEST(wait_cancelled)
 {
 	struct world *w = waiting(false);
 
-	(void)state;
 	start_all(w);
 	run_until(w, 11 * SECOND, NULL);
 	assert_int_equal(look(w, 1).blocked, GROUP_BLOCK_WAIT_FAILED);
@@ -228,11 +219,10 @@ static void test_wait_cancelled(void **state)
 	world_free(w);
 }
 
-static void test_wait_and_continue(void **state)
+TEST(wait_and_continue)
 {
 	struct world *w = waiting(true);
 
-	(void)state;
 	start_all(w);
 	run_until(w, 8 * SECOND, NULL);
 	assert_int_equal(place(w, 1), -1);
@@ -242,11 +232,10 @@ static void test_wait_and_continue(void **state)
 	world_free(w);
 }
 
-static void test_wait_on_the_same_node(void **state)
+TEST(wait_on_the_same_node)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.groups[0].n_nodes = 2; /* n1, n2 */
 	w->config.groups[0].nodes[0] = 1;
 	w->config.groups[0].nodes[1] = 2;
@@ -276,11 +265,10 @@ static struct world *stopping_after(uint8_t when, uint64_t seconds)
 	return w;
 }
 
-static void test_stop_waits(void **state)
+TEST(stop_waits)
 {
 	struct world *w = stopping_after(STOP_WAIT_GROUP, 60);
 
-	(void)state;
 	command(w, REQUEST_GROUP_STOP, NODE_NONE, 1);
 	assert_int_equal(command(w, REQUEST_GROUP_STOP, NODE_NONE, 0), ANSWER_ACCEPTED);
 	assert_int_equal(look(w, 0).intent.wanted, WANTED_OFFLINE);
@@ -293,11 +281,10 @@ static void test_stop_waits(void **state)
 	world_free(w);
 }
 
-static void test_stop_waits_not_for_ever(void **state)
+TEST(stop_waits_not_for_ever)
 {
 	struct world *w = stopping_after(STOP_WAIT_GROUP, 10);
 
-	(void)state;
 	command(w, REQUEST_GROUP_STOP, NODE_NONE, 1);
 	command(w, REQUEST_GROUP_STOP, NODE_NONE, 0);
 	assert_int_equal(start(w, 0), ANSWER_ACCEPTED); /* a change of mind, in place */
@@ -311,11 +298,10 @@ static void test_stop_waits_not_for_ever(void **state)
 	world_free(w);
 }
 
-static void test_stop_does_not_wait(void **state)
+TEST(stop_does_not_wait)
 {
 	struct world *w = stopping_after(STOP_WAIT_CLUSTER, 60);
 
-	(void)state;
 	command(w, REQUEST_GROUP_STOP, NODE_NONE, 1);
 	command(w, REQUEST_GROUP_STOP, NODE_NONE, 0); /* is not the occasion */
 	assert_false(w->running[0][0] || w->running[0][1]);
@@ -330,11 +316,10 @@ static void test_stop_does_not_wait(void **state)
 	world_free(w);
 }
 
-static void test_node_stop_waits(void **state)
+TEST(node_stop_waits)
 {
 	struct world *w = stopping_after(STOP_WAIT_NODE, 60);
 
-	(void)state;
 	command(w, REQUEST_NODE_STOP, 0, 0);
 	assert_int_equal(place(w, 0), 0); /* is still there */
 	w->stuck[0] = 0;
@@ -347,7 +332,7 @@ static void test_node_stop_waits(void **state)
 /* ---- O1, O3 ---- */
 
 /* Not the time since the group came here. */
-static void test_time_of_a_restart(void **)
+TEST(time_of_a_restart)
 {
 	struct world *w = two_groups(3, 0);
 	unsigned int before;
@@ -362,11 +347,10 @@ static void test_time_of_a_restart(void **)
 	world_free(w);
 }
 
-static void test_suspended(void **state)
+TEST(suspended)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	w->config.resources[1].stop_final = FINAL_PANIC;
 	w->config.groups[1].failback = true;
 	start_all(w);
@@ -405,11 +389,10 @@ static void test_suspended(void **state)
 }
 
 /* The nodes that have nothing to stop do not take the lease away from the one that has. */
-static void test_cluster_stop_in_good_order(void **state)
+TEST(cluster_stop_in_good_order)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	for (uint16_t i = 0; i < 4; i++)
 		w->config.resources[i].stop_timeout_us = 60 * SECOND;
 	w->config.groups[0].n_stop_after = 1; /* group 1 */
@@ -433,11 +416,10 @@ static void test_cluster_stop_in_good_order(void **state)
 	world_free(w);
 }
 
-static void test_server_stop_does_not_wait_for_others(void **state)
+TEST(server_stop_does_not_wait_for_others)
 {
 	struct world *w = two_groups(3, 0);
 
-	(void)state;
 	for (uint16_t i = 0; i < 4; i++)
 		w->config.resources[i].stop_timeout_us = 60 * SECOND;
 	start_all(w);
@@ -459,13 +441,12 @@ static void test_server_stop_does_not_wait_for_others(void **state)
 	world_free(w);
 }
 
-static void test_bad_configurations(void **state)
+TEST(bad_configurations)
 {
 	struct world *w = two_groups(3, 0);
 	struct core_config good = w->config, bad;
 	struct core *core;
 
-	(void)state;
 	bad = good;
 	bad.groups[1].n_start_after = 1;
 	bad.groups[1].start_after[0] = 2;
@@ -485,32 +466,4 @@ static void test_bad_configurations(void **state)
 	assert_int_equal(core_new(&good, NULL, NULL, w->now, &core), 0);
 	core_free(core);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_resource_stop_and_start),
-		cmocka_unit_test(test_resource_start_of_a_stopped_group),
-		cmocka_unit_test(test_placed_tells_from_where),
-		cmocka_unit_test(test_handed_over),
-		cmocka_unit_test(test_not_handed_over),
-		cmocka_unit_test(test_stopped_resources_by_name),
-		cmocka_unit_test(test_resource_that_does_not_stop_blocks),
-		cmocka_unit_test(test_wait_for_another_group),
-		cmocka_unit_test(test_wait_cancelled),
-		cmocka_unit_test(test_wait_and_continue),
-		cmocka_unit_test(test_wait_on_the_same_node),
-		cmocka_unit_test(test_stop_waits),
-		cmocka_unit_test(test_stop_waits_not_for_ever),
-		cmocka_unit_test(test_stop_does_not_wait),
-		cmocka_unit_test(test_node_stop_waits),
-		cmocka_unit_test(test_time_of_a_restart),
-		cmocka_unit_test(test_suspended),
-		cmocka_unit_test(test_cluster_stop_in_good_order),
-		cmocka_unit_test(test_server_stop_does_not_wait_for_others),
-		cmocka_unit_test(test_bad_configurations),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

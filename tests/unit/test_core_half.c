@@ -35,11 +35,10 @@ static struct core_disk_info disk_of(const struct world *w, uint8_t i)
 }
 
 /* Witnesses serve nothing: the disk's vote is not for them while others could. */
-static void test_witnesses_give_way(void **state)
+TEST(witnesses_give_way)
 {
 	struct world *w = started(config_of(4, 2));
 
-	(void)state;
 	w->disk_cut[0] = w->disk_cut[1] = true;
 	split(w, 3, true);
 	run_until(w, USEC_PER_SEC, NULL);
@@ -51,11 +50,10 @@ static void test_witnesses_give_way(void **state)
 }
 
 /* A node that is left alone, and is no half, keeps no half from serving. */
-static void test_no_half_no_word(void **state)
+TEST(no_half_no_word)
 {
 	struct world *w = started(config_of(4, 0));
 
-	(void)state;
 	w->disk_cut[1] = true;
 	power_off(w, 3);
 	run_until(w, 500 * MS, NULL);
@@ -66,11 +64,10 @@ static void test_no_half_no_word(void **state)
 }
 
 /* The lowest node of a half does not reach the disk: the other one has the vote, and serves. */
-static void test_lowest_without_disk(void **state)
+TEST(lowest_without_disk)
 {
 	struct world *w = started(config_of(4, 0));
 
-	(void)state;
 	w->disk_cut[0] = true;
 	run_until(w, 300 * MS, NULL);
 	power_off(w, 2);
@@ -85,11 +82,10 @@ static void test_lowest_without_disk(void **state)
 }
 
 /* It hangs for the lowest node while the other one serves: nobody notices. */
-static void test_lowest_hangs(void **state)
+TEST(lowest_hangs)
 {
 	struct world *w = started(config_of(4, 0));
 
-	(void)state;
 	request(w, 0, REQUEST_GROUP_MOVE, 1);
 	assert_true(run_until(w, 500 * MS, on_1));
 	split(w, 3, true);
@@ -102,11 +98,10 @@ static void test_lowest_hangs(void **state)
 }
 
 /* Who serves by the disk's vote goes on when another node of its half loses the disk. */
-static void test_member_loses_disk(void **state)
+TEST(member_loses_disk)
 {
 	struct world *w = started(config_of(4, 0));
 
-	(void)state;
 	split(w, 3, true);
 	no_outage(w, 0, 500 * MS);
 	w->disk_cut[1] = true;
@@ -118,11 +113,10 @@ static void test_member_loses_disk(void **state)
 }
 
 /* Rule B10: nobody who has lost the others of his half keeps the vote from the other one. */
-static void test_rest_of_a_half(void **state)
+TEST(rest_of_a_half)
 {
 	struct world *w = started(config_of(4, 0));
 
-	(void)state;
 	request(w, 0, REQUEST_GROUP_MOVE, 1);
 	assert_true(run_until(w, 500 * MS, on_1));
 	w->fail_stop[1] = true;
@@ -145,11 +139,10 @@ static bool proposed(const struct world *w)
 	return w->seen[EVENT_VIEW_PROPOSED] != 0;
 }
 
-static void test_vote_lost_while_proposed(void **state)
+TEST(vote_lost_while_proposed)
 {
 	struct world *w = config_of(4, 0);
 
-	(void)state;
 	w->config.disk_timeout_us = 50 * MS;
 	boot(w, 0);
 	boot(w, 1);
@@ -169,11 +162,10 @@ static void test_vote_lost_while_proposed(void **state)
 }
 
 /* Who serves by the disk's vote has it for its time, whatever becomes of one access to the disk. */
-static void test_disk_fails_once(void **state)
+TEST(disk_fails_once)
 {
 	struct world *w = started(config_of(2, 0));
 
-	(void)state;
 	split(w, 1, true);
 	no_outage(w, 0, 300 * MS);
 	w->disk_cut[0] = true;
@@ -184,11 +176,10 @@ static void test_disk_fails_once(void **state)
 }
 
 /* Rule B10b: who stops has written that it has no hold any more before it ends. */
-static void test_left_in_order(void **state)
+TEST(left_in_order)
 {
 	struct world *w = started(config_of(2, 0));
 
-	(void)state;
 	split(w, 1, true);
 	no_outage(w, 0, 300 * MS);
 	assert_true(w->slot[0].hold_us > 0);
@@ -199,12 +190,11 @@ static void test_left_in_order(void **state)
 }
 
 /* Rule F2: the other node could not go on without this one. */
-static void test_final_action(void **state)
+TEST(final_action)
 {
 	struct world *w = config_of(2, 0);
 	struct core_event e = {.type = CORE_EVENT_RESOURCE_LOST, .resource_lost.resource = 1};
 
-	(void)state;
 	w->config.resources[1].start_final = FINAL_REBOOT;
 	w->config.resources[1].failovers = 0;
 	(void)started(w);
@@ -220,11 +210,10 @@ static void test_final_action(void **state)
 }
 
 /* Rule B3a: a node that did not run for a while has not seen that the other one wrote nothing. */
-static void test_frozen(void **state)
+TEST(frozen)
 {
 	struct world *w = started(config_of(2, 0));
 
-	(void)state;
 	w->frozen[0] = true;
 	power_off(w, 1);
 	run_until(w, USEC_PER_SEC, NULL);
@@ -235,11 +224,10 @@ static void test_frozen(void **state)
 }
 
 /* All state directories are new, and the disk is not. */
-static void test_disk_remembers(void **state)
+TEST(disk_remembers)
 {
 	struct world *w = config_of(2, 0);
 
-	(void)state;
 	for (uint8_t i = 0; i < 2; i++) {
 		w->on_disk[i] = false;
 		w->slot[i] = (struct disk_beat){.incarnation = 50, .number = 7, .claim = 64U + i};
@@ -263,12 +251,11 @@ static void add_devices(struct world *w)
 }
 
 /* Each node runs a group, and a lease is proof enough: nobody is shot, or told to end. */
-static void test_lease_is_enough(void **state)
+TEST(lease_is_enough)
 {
 	struct world *w = config_of(2, 0);
 	struct core_config *c = &w->config;
 
-	(void)state;
 	add_devices(w);
 	c->n_groups = 2;
 	c->groups[1] = c->groups[0];
@@ -292,12 +279,11 @@ static void test_lease_is_enough(void **state)
 }
 
 /* Who is only cut off from its storage has its hold for as long as that lasts. */
-static void test_cut_off_from_storage(void **state)
+TEST(cut_off_from_storage)
 {
 	struct world *w = config_of(2, 0);
 	struct core_event e = {.type = CORE_EVENT_FENCED};
 
-	(void)state;
 	add_devices(w);
 	w->config.nodes[0].storage_levels = w->config.nodes[1].storage_levels = 1;
 	(void)started(w);
@@ -316,11 +302,10 @@ static void test_cut_off_from_storage(void **state)
  * Node 1 has left; its next life is heard by nobody, and has the disk's vote for a while. Then it
  * hangs with what it runs: that it left before proves nothing of it.
  */
-static void test_later_life(void **state)
+TEST(later_life)
 {
 	struct world *w = config_of(2, 0);
 
-	(void)state;
 	add_devices(w);
 	w->strict = true;
 	w->config.takeover = TAKEOVER_FENCE;
@@ -364,21 +349,19 @@ static struct world *told_for_nothing(void)
 }
 
 /* Rule B13: whoever runs nothing is in nobody's way. */
-static void test_runs_nothing(void **state)
+TEST(runs_nothing)
 {
 	struct world *w = told_for_nothing();
 
-	(void)state;
 	assert_int_equal(w->power[1], FINAL_NONE);
 	world_free(w);
 }
 
 /* And once it is back with who told it so, that is settled, whatever comes later. */
-static void test_old_order(void **state)
+TEST(old_order)
 {
 	struct world *w = told_for_nothing();
 
-	(void)state;
 	split(w, 1, false);
 	run_until(w, USEC_PER_SEC, NULL);
 	request(w, 0, REQUEST_GROUP_MOVE, 1);
@@ -392,29 +375,4 @@ static void test_old_order(void **state)
 	run_until(w, 300 * MS, NULL);
 	assert_int_equal(w->power[1], FINAL_NONE);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_witnesses_give_way),
-		cmocka_unit_test(test_no_half_no_word),
-		cmocka_unit_test(test_lowest_without_disk),
-		cmocka_unit_test(test_lowest_hangs),
-		cmocka_unit_test(test_member_loses_disk),
-		cmocka_unit_test(test_rest_of_a_half),
-		cmocka_unit_test(test_vote_lost_while_proposed),
-		cmocka_unit_test(test_disk_fails_once),
-		cmocka_unit_test(test_left_in_order),
-		cmocka_unit_test(test_final_action),
-		cmocka_unit_test(test_frozen),
-		cmocka_unit_test(test_disk_remembers),
-		cmocka_unit_test(test_lease_is_enough),
-		cmocka_unit_test(test_cut_off_from_storage),
-		cmocka_unit_test(test_later_life),
-		cmocka_unit_test(test_runs_nothing),
-		cmocka_unit_test(test_old_order),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,12 +32,11 @@ static bool both_run(const struct world *w)
 }
 
 /* Rule B10a: the half that does not go first has services, too; they outlive the other one. */
-static void test_both_serve(void **state)
+TEST(both_serve)
 {
 	struct world *w = world_new(2, 0);
 	struct core_config *c = &w->config;
 
-	(void)state;
 	c->disk_timeout_us = HOLD_US;
 	c->interval_us = 5000;
 	c->groups[1] = c->groups[0];
@@ -61,12 +60,11 @@ static void test_both_serve(void **state)
 }
 
 /* It is asked again when the next round is due, whatever this node waits for. */
-static void test_fails_at_once(void **state)
+TEST(fails_at_once)
 {
 	struct world *w = start(2);
 	uint32_t before;
 
-	(void)state;
 	assert_true(run_until(w, 2000000, on_0));
 	run_until(w, 300000, NULL);
 	w->round_us = 1;
@@ -81,11 +79,10 @@ static void test_fails_at_once(void **state)
 
 /* Rule B10: each member of a half needs the hold; who cannot have it gives up what it runs, to the
  * other one of its half. */
-static void test_half_without_disk(void **state)
+TEST(half_without_disk)
 {
 	struct world *w = start(4);
 
-	(void)state;
 	assert_true(run_until(w, 2000000, on_0));
 	run_until(w, 300000, NULL);
 	w->disk_cut[0] = true;
@@ -101,12 +98,11 @@ static void test_half_without_disk(void **state)
 }
 
 /* Rule B13: who runs nothing is in nobody's way, and is not made to restart. */
-static void test_idle_is_spared(void **state)
+TEST(idle_is_spared)
 {
 	struct world *w = start(2);
 	struct core_self_info self;
 
-	(void)state;
 	assert_true(run_until(w, 2000000, on_0));
 	part(w, 1, true);
 	run_until(w, 300000, NULL);
@@ -117,16 +113,4 @@ static void test_idle_is_spared(void **state)
 	assert_int_equal(w->seen[EVENT_DISK_ORDER], 0);
 	assert_int_equal(w->power[1], FINAL_NONE);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_both_serve),
-		cmocka_unit_test(test_fails_at_once),
-		cmocka_unit_test(test_half_without_disk),
-		cmocka_unit_test(test_idle_is_spared),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

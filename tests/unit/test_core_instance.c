@@ -1,12 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What becomes of the instance of a service that runs on all nodes (rules G40 to G47). */
 #include "include/instance.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #define SECOND 1000000ULL
 
@@ -45,12 +40,11 @@ static struct instance make_promoted(void)
 	return i;
 }
 
-static void test_by_itself(void **state)
+TEST(by_itself)
 {
 	struct instance i = {0};
 	struct instance_facts facts = wanted;
 
-	(void)state;
 	assert_next(&i, alone, 1, INSTANCE_NOTHING);
 	facts.alone = true; /* what it depends on is not up */
 	assert_next(&i, facts, 1, INSTANCE_NOTHING);
@@ -69,11 +63,10 @@ static void test_by_itself(void **state)
 	assert_next(&i, facts, 3, INSTANCE_STOP);
 }
 
-static void test_promoted(void **state)
+TEST(promoted)
 {
 	struct instance i = make_promoted();
 
-	(void)state;
 	assert_next(&i, stopped, 5, INSTANCE_NOTHING); /* the core orders that */
 	instance_order(&i, INSTANCE_DEMOTE);
 	assert_next(&i, alone, 5, INSTANCE_DEMOTE);
@@ -84,12 +77,11 @@ static void test_promoted(void **state)
 	assert_next(&i, alone, 6, INSTANCE_SUCCEEDED);
 }
 
-static void test_started_for_it(void **state)
+TEST(started_for_it)
 {
 	struct instance i = {0};
 	struct instance_facts late = wanted;
 
-	(void)state;
 	instance_order(&i, INSTANCE_PROMOTE);
 	assert_next(&i, wanted, 1, INSTANCE_START);
 	instance_done(&i, true, at(2));
@@ -100,11 +92,10 @@ static void test_started_for_it(void **state)
 	assert_next(&i, wanted, 3, INSTANCE_PROMOTE);
 }
 
-static void test_not_demoted(void **state)
+TEST(not_demoted)
 {
 	struct instance i = make_promoted();
 
-	(void)state;
 	instance_order(&i, INSTANCE_DEMOTE);
 	assert_next(&i, wanted, 5, INSTANCE_DEMOTE);
 	instance_done(&i, false, at(6));
@@ -120,11 +111,10 @@ static void test_not_demoted(void **state)
 	assert_next(&i, wanted, 71, INSTANCE_START);
 }
 
-static void test_given_up(void **state)
+TEST(given_up)
 {
 	struct instance i = {0};
 
-	(void)state;
 	instance_order(&i, INSTANCE_PROMOTE);
 	assert_next(&i, wanted, 1, INSTANCE_START);
 	assert_false(instance_give_up(&i)); /* the start goes on, as a standby */
@@ -143,11 +133,10 @@ static void test_given_up(void **state)
 	assert_next(&i, wanted, 5, INSTANCE_DEMOTE);
 }
 
-static void test_lost(void **state)
+TEST(lost)
 {
 	struct instance i = make_promoted();
 
-	(void)state;
 	assert_true(instance_lost(&i, at(5)));
 	assert_next(&i, wanted, 5, INSTANCE_NOTHING); /* the core restarts it */
 	instance_order(&i, INSTANCE_DEMOTE);
@@ -162,12 +151,11 @@ static void test_lost(void **state)
 }
 
 /* Each failure waits for longer, but for a group that nobody has. */
-static void test_again(void **state)
+TEST(again)
 {
 	struct instance_facts needed = wanted;
 	struct instance i = {0};
 
-	(void)state;
 	for (uint64_t k = 0, now = 100, wait = 0; k < 8; k++) {
 		assert_int_equal(instance_is_down(&i), k > 1);
 		if (wait)
@@ -190,11 +178,10 @@ static void test_again(void **state)
 	assert_false(instance_is_down(&i));
 }
 
-static void test_next_agent(void **state)
+TEST(next_agent)
 {
 	struct instance i = make_promoted(), next;
 
-	(void)state;
 	instance_restore(&next, instance_mark(&i));
 	assert_true(next.up && next.promoted);
 	instance_order(&next, INSTANCE_DEMOTE);
@@ -206,16 +193,4 @@ static void test_next_agent(void **state)
 	instance_restore(&next, instance_mark(&i));
 	assert_true(!next.up && next.dirty);
 	assert_next(&next, wanted, 1, INSTANCE_STOP);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_by_itself),      cmocka_unit_test(test_promoted),
-		cmocka_unit_test(test_started_for_it), cmocka_unit_test(test_not_demoted),
-		cmocka_unit_test(test_given_up),       cmocka_unit_test(test_lost),
-		cmocka_unit_test(test_again),	       cmocka_unit_test(test_next_agent),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

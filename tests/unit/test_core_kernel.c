@@ -3,13 +3,12 @@
 #include "tests/unit/core_stall.h"
 
 /* An answer that waited in the socket while this agent did not run is as good as a fresh one. */
-static void test_answer_that_waited(void **state)
+TEST(answer_that_waited)
 {
 	struct world *w = world_of(2, 0, 2 * USEC_PER_SEC);
 	struct core_event e = {.type = CORE_EVENT_PROBE_ANSWER};
 	struct probe p;
 
-	(void)state;
 	run_until(w, 3 * MS, NULL);
 	core_probe(w->core[0], 1, w->now, &p);
 	e.probe.answer.incarnation = p.incarnation;
@@ -41,9 +40,8 @@ static struct core_event answer_of(const struct world *w, uint8_t at, uint8_t fr
 	return e;
 }
 
-static void test_answers_that_do_not_count(void **state)
+TEST(answers_that_do_not_count)
 {
-	(void)state;
 	for (int what = 0; what < 9; what++) {
 		struct world *w = world_of(2, 0, 2 * USEC_PER_SEC);
 		struct core_event e;
@@ -81,12 +79,11 @@ static void test_answers_that_do_not_count(void **state)
 }
 
 /* Older than the timeout: it brings no path back. */
-static void test_old_answers(void **state)
+TEST(old_answers)
 {
 	struct world *w = world_of(2, 0, 2 * USEC_PER_SEC);
 	struct core_event e;
 
-	(void)state;
 	w->kernels->lose[0][1] = w->kernels->lose[1][0] = true;
 	run_until(w, 500 * MS, NULL);
 	assert_int_equal(peer(w, 0, 1).kernel_paths, 0);
@@ -100,13 +97,12 @@ static void test_old_answers(void **state)
 }
 
 /* The newest probe tells, by whatever link its answer came. */
-static void test_slower_link(void **state)
+TEST(slower_link)
 {
 	struct world *w = world_new(2, 0);
 	struct core_event e;
 	struct probe p;
 
-	(void)state;
 	w->config.n_links = 2;
 	kernel_path(w, 2 * USEC_PER_SEC);
 	assert_true(run_until(w, 5 * USEC_PER_SEC, on_0));
@@ -127,9 +123,8 @@ static void test_slower_link(void **state)
 }
 
 /* Rule L7: what was granted for a stamp of before the lease does not prolong it. */
-static void test_grant_of_before_the_lease(void **state)
+TEST(grant_of_before_the_lease)
 {
-	(void)state;
 	for (int before = 0; before < 2; before++) {
 		struct world *w = world_of(2, 0, 2 * USEC_PER_SEC);
 		struct core_event e;
@@ -156,13 +151,12 @@ static void test_grant_of_before_the_lease(void **state)
 
 /* ---- grants by probe (K6) ---- */
 
-static void test_grants_by_probe(void **state)
+TEST(grants_by_probe)
 {
 	struct world *w = world_of(3, 0, 2 * USEC_PER_SEC);
 	struct core_event e = answer_of(w, 1, 0);
 	struct probe p;
 
-	(void)state;
 	core_probe(w->core[1], 0, w->now, &p);
 	assert_true(p.grant);
 	assert_false(p.outside);
@@ -194,14 +188,13 @@ static void test_grants_by_probe(void **state)
 }
 
 /* Rule L8: a lease that dates from before a view without its holder. */
-static void test_probe_does_not_grant_to_the_excluded(void **state)
+TEST(probe_does_not_grant_to_the_excluded)
 {
 	struct world *w = world_of(3, 0, 2 * USEC_PER_SEC);
 	struct core_event e;
 	struct probe p;
 	uint64_t before = self_of(w, 1).view.epoch;
 
-	(void)state;
 	isolate(w, 0, true);
 	assert_true(run_until(w, 200 * MS, on_1));
 	isolate(w, 0, false);
@@ -223,14 +216,13 @@ static void test_probe_does_not_grant_to_the_excluded(void **state)
  * Rule L4: what was granted by probe is waited for. Node 0 hears neither beats nor answers, but its
  * kernel is asked on: its beats tell stamps that are long over, and its lease goes on by probes.
  */
-static void test_probes_are_waited_for(void **state)
+TEST(probes_are_waited_for)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 	struct core_event e;
 	struct probe p;
 	ha_time granted;
 
-	(void)state;
 	w->frozen[0] = true;
 	run_until(w, USEC_PER_SEC, NULL);
 	/* the newest token came just now, and is granted just now */
@@ -273,14 +265,13 @@ static void note_lease(struct core *core, const struct core_event *event, ha_tim
 	free(list);
 }
 
-static void test_first_word_is_none(void **state)
+TEST(first_word_is_none)
 {
 	struct world *w = world_new(3, 0);
 	struct core_action said[4];
 	struct core *core;
 	unsigned int n = 0;
 
-	(void)state;
 	assert_int_equal(core_new(&w->config, NULL, NULL, w->now, &core), 0);
 	note_lease(core, &(struct core_event){.type = CORE_EVENT_TICK}, w->now, said, &n);
 	assert_int_equal(n, 1);
@@ -293,12 +284,11 @@ static void test_first_word_is_none(void **state)
 	world_free(w);
 }
 
-static void test_lease_numbers(void **state)
+TEST(lease_numbers)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 	uint64_t first = w->kernels->number[0], installed = w->kernels->node[0].installed;
 
-	(void)state;
 	assert_int_equal(first, 2);
 	assert_int_equal(installed, self_of(w, 0).view.epoch);
 	/* another view, the same lease */
@@ -319,9 +309,8 @@ static void test_lease_numbers(void **state)
 }
 
 /* What another lease was granted, or refused, is no news. */
-static void test_kernel_of_another_lease(void **state)
+TEST(kernel_of_another_lease)
 {
-	(void)state;
 	for (int what = 0; what < 4; what++) {
 		struct world *w = world_of(2, 0, 10 * USEC_PER_SEC);
 		struct core_event e = {.type = CORE_EVENT_KERNEL};
@@ -364,12 +353,11 @@ static void set_ratio(struct world *w, uint16_t ratio, uint64_t us)
 	run_until(w, 500 * MS, NULL);
 }
 
-static void test_ratio(void **state)
+TEST(ratio)
 {
 	struct world *w = world_of(3, 0, 300 * MS);
 	struct delegation d, then;
 
-	(void)state;
 	core_delegation(w->core[1], &d);
 	set_ratio(w, 4, 600 * USEC_PER_SEC);
 	core_delegation(w->core[1], &then);
@@ -384,11 +372,10 @@ static void test_ratio(void **state)
 }
 
 /* Rules P4, R5: as long as the kernel may grant the longer lease, the disk says so. */
-static void test_longer_leases_are_remembered(void **state)
+TEST(longer_leases_are_remembered)
 {
 	struct world *w = world_of(3, 0, 300 * MS);
 
-	(void)state;
 	set_ratio(w, 4, 600 * USEC_PER_SEC);
 	assert_int_equal(w->disk[1].lease_max_us, 160 * MS);
 	w->hold_taken_back[1] = true;
@@ -404,13 +391,12 @@ static void test_longer_leases_are_remembered(void **state)
 	world_free(w);
 }
 
-static void test_reconfigure(void **state)
+TEST(reconfigure)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 	struct core *core;
 	struct delegation d, then;
 
-	(void)state;
 	core_delegation(w->core[1], &d);
 	w->config.self = 1;
 	w->config.groups[0].failback = true;
@@ -441,26 +427,4 @@ static void test_reconfigure(void **state)
 	assert_true(then.number > d.number);
 	assert_int_equal(w->kernels->node[1].peer[0].grant_incarnation, 0);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_answer_that_waited),
-		cmocka_unit_test(test_answers_that_do_not_count),
-		cmocka_unit_test(test_old_answers),
-		cmocka_unit_test(test_slower_link),
-		cmocka_unit_test(test_grant_of_before_the_lease),
-		cmocka_unit_test(test_grants_by_probe),
-		cmocka_unit_test(test_probe_does_not_grant_to_the_excluded),
-		cmocka_unit_test(test_probes_are_waited_for),
-		cmocka_unit_test(test_first_word_is_none),
-		cmocka_unit_test(test_lease_numbers),
-		cmocka_unit_test(test_kernel_of_another_lease),
-		cmocka_unit_test(test_ratio),
-		cmocka_unit_test(test_longer_leases_are_remembered),
-		cmocka_unit_test(test_reconfigure),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -33,12 +33,11 @@ static uint64_t incarnation_of(const struct world *w, uint8_t node)
 	return info.incarnation;
 }
 
-static void test_node(void **state)
+TEST(node)
 {
 	struct world *w = hanging(30 * MINUTE);
 	uint64_t life = incarnation_of(w, 0);
 
-	(void)state;
 	assert_int_equal(command(w, 1, REQUEST_NODE_SHUTDOWN, 0, 0), ANSWER_ACCEPTED);
 	run_until(w, SECOND, NULL);
 	assert_int_equal(mode_of(w, 0), NODE_MODE_STOPPING);
@@ -63,11 +62,10 @@ static void test_node(void **state)
 	world_free(w);
 }
 
-static void test_cluster(void **state)
+TEST(cluster)
 {
 	struct world *w = hanging(30 * MINUTE);
 
-	(void)state;
 	assert_int_equal(command(w, 1, REQUEST_CLUSTER_STOP, NODE_NONE, 0), ANSWER_ACCEPTED);
 	run_until(w, SECOND, NULL);
 	assert_int_equal(mode_of(w, 0), NODE_MODE_STOPPING);
@@ -81,11 +79,10 @@ static void test_cluster(void **state)
 }
 
 /* It is waited for until its time limit; then the program is ended. */
-static void test_group(void **state)
+TEST(group)
 {
 	struct world *w = hanging(MINUTE);
 
-	(void)state;
 	assert_int_equal(command(w, 1, REQUEST_GROUP_STOP, NODE_NONE, 0), ANSWER_ACCEPTED);
 	assert_int_equal(command(w, 1, REQUEST_GROUP_START, NODE_NONE, 0), ANSWER_ACCEPTED);
 	assert_int_equal(look_group(w, 1, 0).intent.owner, 0);
@@ -101,11 +98,10 @@ static void test_group(void **state)
 }
 
 /* A command that names another node, and one that has failed there, wait for the stop. */
-static void test_not_back(void **state)
+TEST(not_back)
 {
 	struct world *w = hanging(30 * MINUTE);
 
-	(void)state;
 	assert_int_equal(command(w, 1, REQUEST_GROUP_MOVE, 2, 0), ANSWER_ACCEPTED);
 	run_until(w, 2 * MINUTE, NULL);
 	assert_int_equal(look_group(w, 1, 0).intent.owner, NODE_NONE);
@@ -115,11 +111,10 @@ static void test_not_back(void **state)
 	world_free(w);
 }
 
-static void test_failed_stop(void **state)
+TEST(failed_stop)
 {
 	struct world *w = hanging(30 * MINUTE);
 
-	(void)state;
 	w->slow[0] = 0;
 	w->stuck[0] = 1U << 1;
 	command(w, 1, REQUEST_GROUP_STOP, NODE_NONE, 0);
@@ -134,11 +129,10 @@ static void test_failed_stop(void **state)
 }
 
 /* Two nodes have not stopped it: nobody is given it back before one of them has. */
-static void test_two_have_not_stopped(void **state)
+TEST(two_have_not_stopped)
 {
 	struct world *w = hanging(30 * MINUTE);
 
-	(void)state;
 	w->slow[0] = 0;
 	command(w, 0, REQUEST_GROUP_MOVE, 1, 0);
 	w->stuck[0] = w->stuck[1] = 1U << 1;
@@ -159,11 +153,10 @@ static void test_two_have_not_stopped(void **state)
 	world_free(w);
 }
 
-static void test_resource(void **state)
+TEST(resource)
 {
 	struct world *w = hanging(MINUTE);
 
-	(void)state;
 	assert_int_equal(command(w, 1, REQUEST_RESOURCE_STOP, NODE_NONE, 1), ANSWER_ACCEPTED);
 	assert_int_equal(command(w, 1, REQUEST_RESOURCE_START, NODE_NONE, 1), ANSWER_ACCEPTED);
 	w->starts = 0;
@@ -171,16 +164,4 @@ static void test_resource(void **state)
 	assert_int_equal(look_group(w, 1, 0).state, GROUP_ONLINE);
 	assert_int_equal(w->starts, 1);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_node),	    cmocka_unit_test(test_cluster),
-		cmocka_unit_test(test_group),	    cmocka_unit_test(test_not_back),
-		cmocka_unit_test(test_failed_stop), cmocka_unit_test(test_two_have_not_stopped),
-		cmocka_unit_test(test_resource),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -37,11 +37,10 @@ static unsigned int events(const struct world *w)
 	return n;
 }
 
-static void test_nothing_is_said(void **state)
+TEST(nothing_is_said)
 {
 	struct world *w = world_with(3, LULL_US);
 
-	(void)state;
 	holds_for(w, 0, 2 * USEC_PER_SEC);
 	assert_int_equal(sleepers(w), 6);
 	assert_true(leased(w, 1) && leased(w, 2));
@@ -51,11 +50,10 @@ static void test_nothing_is_said(void **state)
 	world_free(w);
 }
 
-static void test_pacers(void **state)
+TEST(pacers)
 {
 	static const node_mask asleep[] = {[2] = 2, [3] = 6, [4] = 12, [5] = 28, [9] = 0};
 
-	(void)state;
 	for (uint8_t n = 2; n < 10; n = n == 5 ? 9 : n + 1) {
 		struct world *w = world_with(n, LULL_US);
 
@@ -64,11 +62,10 @@ static void test_pacers(void **state)
 	}
 }
 
-static void test_the_owner_paces(void **state)
+TEST(the_owner_paces)
 {
 	struct world *w = world_with(3, LULL_US);
 
-	(void)state;
 	request(w, 2, REQUEST_GROUP_MOVE, 1);
 	assert_true(run_until(w, 10 * MS, on_1));
 	run_until(w, USEC_PER_SEC, NULL);
@@ -92,11 +89,10 @@ static uint64_t failover_us(uint64_t lull_us, uint64_t phase_us)
 	return us;
 }
 
-static void test_failover_is_as_fast(void **state)
+TEST(failover_is_as_fast)
 {
 	uint64_t asleep = 0, awake = 0;
 
-	(void)state;
 	for (uint64_t phase = 0; phase < 10 * MS; phase += MS) {
 		asleep += failover_us(LULL_US, phase);
 		awake += failover_us(0, phase);
@@ -105,9 +101,8 @@ static void test_failover_is_as_fast(void **state)
 }
 
 /* In each moment of a beat, also before it has read the answers to its probes. */
-static void test_stalled_pacer_keeps_all(void **state)
+TEST(stalled_pacer_keeps_all)
 {
-	(void)state;
 	for (uint64_t phase = 0; phase < 10 * MS; phase += 190) {
 		struct world *w = world_with(3, LULL_US);
 
@@ -121,9 +116,8 @@ static void test_stalled_pacer_keeps_all(void **state)
 }
 
 /* As on a busy host of virtual machines. Without K22 the sleepers lose their leases. */
-static void test_all_stand_still(void **state)
+TEST(all_stand_still)
 {
-	(void)state;
 	for (uint64_t phase = 0; phase < 10 * MS; phase += MS) {
 		struct world *w = world_with(3, LULL_US);
 
@@ -136,9 +130,8 @@ static void test_all_stand_still(void **state)
 }
 
 /* For so long that leases end: nobody is taken for dead all the same. */
-static void test_all_stand_still_for_longer(void **state)
+TEST(all_stand_still_for_longer)
 {
-	(void)state;
 	for (uint64_t us = 20 * MS; us < 60 * MS; us += 1500) {
 		struct world *w = world_with(3, LULL_US);
 
@@ -150,11 +143,10 @@ static void test_all_stand_still_for_longer(void **state)
 	}
 }
 
-static void test_lost_sleeper_is_found_in_time(void **state)
+TEST(lost_sleeper_is_found_in_time)
 {
 	struct world *w = world_with(3, LULL_US);
 
-	(void)state;
 	isolate(w, 2, true);
 	holds_for(w, 0, 45 * MS);
 	assert_int_equal(self_of(w, 0).view.members, 3);
@@ -163,11 +155,10 @@ static void test_lost_sleeper_is_found_in_time(void **state)
 	world_free(w);
 }
 
-static void test_stalled_sleeper_has_all_its_time(void **state)
+TEST(stalled_sleeper_has_all_its_time)
 {
 	struct world *w = world_with(3, LULL_US);
 
-	(void)state;
 	run_until(w, 200 * MS, NULL);
 	w->frozen[2] = true;
 	assert_false(run_until(w, 5 * USEC_PER_SEC - 10 * MS, said_expired));
@@ -176,22 +167,20 @@ static void test_stalled_sleeper_has_all_its_time(void **state)
 	world_free(w);
 }
 
-static void test_cut_between_sleepers_is_found(void **state)
+TEST(cut_between_sleepers_is_found)
 {
 	struct world *w = world_with(3, LULL_US);
 
-	(void)state;
 	w->cut[1][2] = w->cut[2][1] = true;
 	holds_for(w, 0, LULL_US + 100 * MS);
 	assert_true(w->seen[EVENT_NODE_SILENT] >= 2);
 	world_free(w);
 }
 
-static void test_without_timers_all_stay_awake(void **state)
+TEST(without_timers_all_stay_awake)
 {
 	struct world *w = world_with(3, LULL_US);
 
-	(void)state;
 	w->kernels->no_timers[2] = true;
 	run_until(w, 100 * MS, NULL);
 	for (int i = 0; i < 200; i++) {
@@ -200,23 +189,4 @@ static void test_without_timers_all_stay_awake(void **state)
 	}
 	assert_int_equal(events(w), 0);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_nothing_is_said),
-		cmocka_unit_test(test_pacers),
-		cmocka_unit_test(test_the_owner_paces),
-		cmocka_unit_test(test_failover_is_as_fast),
-		cmocka_unit_test(test_stalled_pacer_keeps_all),
-		cmocka_unit_test(test_all_stand_still),
-		cmocka_unit_test(test_all_stand_still_for_longer),
-		cmocka_unit_test(test_lost_sleeper_is_found_in_time),
-		cmocka_unit_test(test_stalled_sleeper_has_all_its_time),
-		cmocka_unit_test(test_cut_between_sleepers_is_found),
-		cmocka_unit_test(test_without_timers_all_stay_awake),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

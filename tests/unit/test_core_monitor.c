@@ -2,12 +2,11 @@
 /* Monitors: when they check, what is told of them, their rows (rules M1, M4, M6, M7, G5). */
 #include "tests/unit/core_monitors.h"
 
-static void test_when_it_checks(void **state)
+TEST(when_it_checks)
 {
 	struct world *w = world_of_groups();
 	enum { ALWAYS, GROUP, RESOURCE, ELSEWHERE };
 
-	(void)state;
 	add_monitor(w);
 	add_monitor(w)->active_group = 0;
 	add_monitor(w)->active_resource = 1;
@@ -31,11 +30,10 @@ static void test_when_it_checks(void **state)
 	world_free(w);
 }
 
-static void test_ends_with_the_order_to_stop(void **state)
+TEST(ends_with_the_order_to_stop)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_monitor(w)->active_resource = 0;
 	start_all(w);
 	assert_true(w->checks[0][0]);
@@ -58,11 +56,10 @@ static void test_ends_with_the_order_to_stop(void **state)
 	world_free(w);
 }
 
-static void test_not_before_the_start(void **state)
+TEST(not_before_the_start)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_monitor(w)->active_resource = 1;
 	add_monitor(w)->active_group = 0;
 	w->slow_start[0] = 2;
@@ -79,7 +76,7 @@ static void test_not_before_the_start(void **state)
 	world_free(w);
 }
 
-static void test_status_over_all(void **state)
+TEST(status_over_all)
 {
 	static const struct {
 		uint8_t said[3]; /* OFFLINE: nothing; SUSPENDED: by command */
@@ -97,7 +94,6 @@ static void test_status_over_all(void **state)
 		{{MONITOR_OFFLINE, MONITOR_OFFLINE, MONITOR_OFFLINE}, MONITOR_OFFLINE},
 	};
 
-	(void)state;
 	for (size_t k = 0; k < sizeof cases / sizeof *cases; k++) {
 		struct world *w = world_of_groups();
 
@@ -121,11 +117,10 @@ static void test_status_over_all(void **state)
 	}
 }
 
-static void test_who_is_away_has_no_status(void **state)
+TEST(who_is_away_has_no_status)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_monitor(w);
 	add_monitor(w)->nodes = 1;
 	start_all(w);
@@ -146,11 +141,10 @@ static void test_who_is_away_has_no_status(void **state)
 	world_free(w);
 }
 
-static void test_events_of_verdicts(void **state)
+TEST(events_of_verdicts)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_monitor(w);
 	start_all(w);
 	assert_int_equal(w->seen[EVENT_MONITOR_STARTED], 3);
@@ -175,11 +169,10 @@ static void test_events_of_verdicts(void **state)
 	world_free(w);
 }
 
-static void test_suspend_and_resume(void **state)
+TEST(suspend_and_resume)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_monitor(w);
 	add_monitor(w)->nodes = 3;
 	start_all(w);
@@ -211,11 +204,10 @@ static void test_suspend_and_resume(void **state)
 	world_free(w);
 }
 
-static void test_dummy_failure(void **state)
+TEST(dummy_failure)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_monitor(w);
 	start_all(w);
 	assert_int_equal(command(w, 2, REQUEST_MONITOR_FAIL, 1, 0), ANSWER_ACCEPTED);
@@ -232,11 +224,10 @@ static void test_dummy_failure(void **state)
 	world_free(w);
 }
 
-static void test_rows_outlive_all(void **state)
+TEST(rows_outlive_all)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	for (unsigned int i = 0; i < 3; i++)
 		add_monitor(w);
 	start_all(w);
@@ -259,14 +250,13 @@ static void test_rows_outlive_all(void **state)
 	world_free(w);
 }
 
-static void test_rows_follow_names_of_nodes(void **state)
+TEST(rows_follow_names_of_nodes)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_info info;
 	struct core_config other;
 	struct core *core;
 
-	(void)state;
 	add_monitor(w);
 	start_all(w);
 	assert_int_equal(command(w, 1, REQUEST_MONITOR_SUSPEND, 2, 0), ANSWER_ACCEPTED);
@@ -290,11 +280,10 @@ static void test_rows_follow_names_of_nodes(void **state)
 }
 
 /* Rule N3: what a coordinator wrote last, and nobody heard, does not come back with it. */
-static void test_a_row_that_nobody_heard(void **state)
+TEST(a_row_that_nobody_heard)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_monitor(w);
 	start_all(w);
 	assert_int_equal(command(w, 1, REQUEST_MONITOR_FAIL, 1, 0), ANSWER_ACCEPTED);
@@ -311,11 +300,10 @@ static void test_a_row_that_nobody_heard(void **state)
 	world_free(w);
 }
 
-static void test_a_new_coordinator_keeps_rows(void **state)
+TEST(a_new_coordinator_keeps_rows)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_monitor(w);
 	start_all(w);
 	assert_int_equal(command(w, 1, REQUEST_MONITOR_SUSPEND, 1, 0), ANSWER_ACCEPTED);
@@ -335,11 +323,10 @@ static void test_a_new_coordinator_keeps_rows(void **state)
 	world_free(w);
 }
 
-static void test_forgotten_when_well(void **state)
+TEST(forgotten_when_well)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1)->restarts = 3;
 	start_all(w);
 	error_at(w, 0, 0);
@@ -364,11 +351,10 @@ static void test_forgotten_when_well(void **state)
 	world_free(w);
 }
 
-static void test_resume_clears_counters(void **state)
+TEST(resume_clears_counters)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1);
 	start_all(w);
 	error_at(w, 0, 0);
@@ -381,11 +367,10 @@ static void test_resume_clears_counters(void **state)
 }
 
 /* Rule G5: a critical one forbids, any other one is a reason to prefer another node. */
-static void test_errors_change_placement(void **state)
+TEST(errors_change_placement)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_monitor(w)->critical = true;
 	add_monitor(w);
 	start_all(w);
@@ -416,11 +401,10 @@ static void test_errors_change_placement(void **state)
 }
 
 /* The most that one step can ask of the drivers. */
-static void test_all_monitors_at_once(void **state)
+TEST(all_monitors_at_once)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	for (unsigned int i = 0; i < MONITORS_MAX; i++)
 		add_watch(w, (uint16_t)(i % 4));
 	start_all(w);
@@ -451,28 +435,4 @@ static void test_all_monitors_at_once(void **state)
 		assert_false(w->checks[0][m]);
 	assert_in_range(w->most_actions, 2 * MONITORS_MAX, CORE_ACTIONS_MAX);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_when_it_checks),
-		cmocka_unit_test(test_ends_with_the_order_to_stop),
-		cmocka_unit_test(test_not_before_the_start),
-		cmocka_unit_test(test_status_over_all),
-		cmocka_unit_test(test_who_is_away_has_no_status),
-		cmocka_unit_test(test_events_of_verdicts),
-		cmocka_unit_test(test_suspend_and_resume),
-		cmocka_unit_test(test_dummy_failure),
-		cmocka_unit_test(test_rows_outlive_all),
-		cmocka_unit_test(test_rows_follow_names_of_nodes),
-		cmocka_unit_test(test_a_row_that_nobody_heard),
-		cmocka_unit_test(test_a_new_coordinator_keeps_rows),
-		cmocka_unit_test(test_forgotten_when_well),
-		cmocka_unit_test(test_resume_clears_counters),
-		cmocka_unit_test(test_errors_change_placement),
-		cmocka_unit_test(test_all_monitors_at_once),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

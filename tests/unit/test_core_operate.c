@@ -104,7 +104,7 @@ static uint8_t give(struct world *w, uint8_t at, const struct request *r)
 }
 
 /* Wherever it is given, and although the first one has ended: its sender did not know of it. */
-static void test_second_order(void **state)
+TEST(second_order)
 {
 	static const struct {
 		uint8_t first, second, code; /* of the second one, if it is given knowingly */
@@ -118,7 +118,6 @@ static void test_second_order(void **state)
 		{REQUEST_NODE_STOP, REQUEST_CLUSTER_STOP, ANSWER_ACCEPTED},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof table[0]; i++) {
 		struct world *w = started(3);
 		struct request first = about(w, 0, table[i].first);
@@ -144,14 +143,13 @@ static void enter(struct world *w, uint8_t at, const struct request *r)
 }
 
 /* They are not about the same thing. */
-static void test_other_orders(void **state)
+TEST(other_orders)
 {
 	struct world *w = started(3);
 	struct request resource = about(w, 0, REQUEST_RESOURCE_STOP);
 	struct request group = about(w, 1, REQUEST_GROUP_MOVE),
 		       node = about(w, 2, REQUEST_NODE_STOP);
 
-	(void)state;
 	node.target = 2;
 	assert_int_equal(give(w, 0, &resource), ANSWER_ACCEPTED);
 	assert_int_equal(give(w, 1, &group), ANSWER_ACCEPTED);
@@ -160,7 +158,7 @@ static void test_other_orders(void **state)
 }
 
 /* Of two at the same moment, wherever they are given, none is accepted in vain. */
-static void test_contrary_orders(void **state)
+TEST(contrary_orders)
 {
 	static const struct {
 		struct request first, second;
@@ -198,7 +196,6 @@ static void test_contrary_orders(void **state)
 		 true},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
 		for (uint8_t at = 0; at < 3; at++) {
 			struct world *w = started(3);
@@ -215,11 +212,10 @@ static void test_contrary_orders(void **state)
 }
 
 /* What runs is started where it is, or refused: a start moves nothing. */
-static void test_start_elsewhere(void **state)
+TEST(start_elsewhere)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	assert_int_equal(command(w, 1, REQUEST_GROUP_START, 0), ANSWER_NOTHING_TO_DO);
 	assert_int_equal(command(w, 1, REQUEST_GROUP_START, 2), ANSWER_ELSEWHERE);
 	assert_int_equal(command(w, 1, REQUEST_RESOURCE_START, 2), ANSWER_ELSEWHERE);
@@ -243,11 +239,10 @@ static uint8_t phase(const struct world *w, uint8_t by, uint8_t node)
 }
 
 /* From the acceptance of an order until it is done there is no moment in which it does not show. */
-static void test_phase(void **state)
+TEST(phase)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	request(w, 0, REQUEST_NODE_STOP, 1);
 	while (w->last_answer == ANSWER_NONE)
 		run_until(w, SECOND / 1000, NULL);
@@ -266,11 +261,10 @@ static void test_phase(void **state)
 
 /* ---- suspended (O1, O4) ---- */
 
-static void test_suspended_is_told(void **state)
+TEST(suspended_is_told)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	assert_int_equal(command(w, 2, REQUEST_CLUSTER_RESUME, NODE_NONE), ANSWER_NOTHING_TO_DO);
 	assert_int_equal(command(w, 2, REQUEST_CLUSTER_SUSPEND, NODE_NONE), ANSWER_ACCEPTED);
 	assert_int_equal(w->seen[EVENT_CLUSTER_SUSPENDED], 3); /* each node says it */
@@ -285,7 +279,7 @@ static void test_suspended_is_told(void **state)
 	world_free(w);
 }
 
-static void test_suspended_refuses(void **state)
+TEST(suspended_refuses)
 {
 	static const struct {
 		uint8_t kind, code;
@@ -308,7 +302,6 @@ static void test_suspended_refuses(void **state)
 	};
 	struct world *w = started(3);
 
-	(void)state;
 	command(w, 1, REQUEST_CLUSTER_SUSPEND, NODE_NONE);
 	for (size_t i = 0; i < sizeof table / sizeof table[0]; i++)
 		assert_int_equal(command(w, 1, table[i].kind, 1), table[i].code);
@@ -318,11 +311,10 @@ static void test_suspended_refuses(void **state)
 }
 
 /* It stays suspended when a node, the coordinator, and all start again; what was lost waits. */
-static void test_suspended_outlives_restarts(void **state)
+TEST(suspended_outlives_restarts)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	command(w, 1, REQUEST_CLUSTER_SUSPEND, NODE_NONE);
 	kill_node(w, 0);
 	run_until(w, 2 * SECOND, NULL);
@@ -345,11 +337,10 @@ static void test_suspended_outlives_restarts(void **state)
 }
 
 /* What an order took from its node is brought to the other one; nothing else starts. */
-static void test_suspended_on_its_way(void **state)
+TEST(suspended_on_its_way)
 {
 	static const uint8_t kinds[] = {REQUEST_GROUP_MOVE, REQUEST_NODE_STOP};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof kinds; i++) {
 		struct world *w = started(3);
 
@@ -383,12 +374,11 @@ static bool spins(const struct world *w)
 }
 
 /* What did not stop before it was to be started again is left alone, and costs no processor. */
-static void test_suspended_while_it_restarts(void **state)
+TEST(suspended_while_it_restarts)
 {
 	struct world *w = started(3);
 	struct core_event lost = {.type = CORE_EVENT_RESOURCE_LOST};
 
-	(void)state;
 	lost.resource_lost.resource = 1;
 	w->slow[0] = 2;
 	step(w, 0, &lost);
@@ -405,11 +395,10 @@ static void test_suspended_while_it_restarts(void **state)
 }
 
 /* Safety goes on: who loses its lease stops its groups. */
-static void test_suspended_lease_ends(void **state)
+TEST(suspended_lease_ends)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	command(w, 1, REQUEST_CLUSTER_SUSPEND, NODE_NONE);
 	isolate(w, 0, true);
 	run_until(w, SECOND, NULL);
@@ -424,11 +413,10 @@ static void test_suspended_lease_ends(void **state)
 }
 
 /* An agent that is told to end by its system must not hang; nothing else takes over. */
-static void test_suspended_agent_can_leave(void **state)
+TEST(suspended_agent_can_leave)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	command(w, 1, REQUEST_CLUSTER_SUSPEND, NODE_NONE);
 	step(w, 0, &(struct core_event){.type = CORE_EVENT_LEAVE});
 	run_until(w, 2 * SECOND, NULL);
@@ -441,9 +429,8 @@ static void test_suspended_agent_can_leave(void **state)
 
 /* ---- stopping nodes (O2) ---- */
 
-static void test_server_stop(void **state)
+TEST(server_stop)
 {
-	(void)state;
 	for (uint8_t at = 0; at < 3; at++)
 		for (uint8_t target = 0; target < 3; target++) {
 			struct world *w = started(3);
@@ -461,11 +448,10 @@ static void test_server_stop(void **state)
 		}
 }
 
-static void test_server_power(void **state)
+TEST(server_power)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	w->slow[0] = 2; /* resource 1 takes its time */
 	request(w, 1, REQUEST_NODE_SHUTDOWN, 0);
 	run_until(w, SECOND / 2, NULL);
@@ -504,13 +490,12 @@ static void test_server_power(void **state)
 /* ---- the last vote (O5) ---- */
 
 /* With one of three away, the second one is what the last one's groups run by. */
-static void test_server_is_needed(void **state)
+TEST(server_is_needed)
 {
 	static const uint8_t kinds[] = {REQUEST_NODE_STOP, REQUEST_NODE_SHUTDOWN,
 					REQUEST_NODE_REBOOT};
 	struct world *w = started(3);
 
-	(void)state;
 	kill_node(w, 2);
 	run_until(w, SECOND, NULL);
 	for (uint8_t target = 0; target < 2; target++) /* the group could go on elsewhere, too */
@@ -529,11 +514,10 @@ static void test_server_is_needed(void **state)
 }
 
 /* Nothing is lost by it that would go on. */
-static void test_server_is_not_needed(void **state)
+TEST(server_is_not_needed)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	kill_node(w, 2);
 	run_until(w, SECOND, NULL);
 	assert_int_equal(command(w, 1, REQUEST_GROUP_STOP, NODE_NONE), ANSWER_ACCEPTED);
@@ -558,9 +542,8 @@ static void test_server_is_not_needed(void **state)
 }
 
 /* Of two at the same moment one is carried out, wherever they are given. */
-static void test_servers_are_needed_together(void **state)
+TEST(servers_are_needed_together)
 {
-	(void)state;
 	for (uint8_t at = 0; at < 3; at++) {
 		struct world *w = started(3);
 
@@ -584,9 +567,8 @@ static uint8_t permit(struct world *w, uint8_t at, uint8_t kind, uint8_t target)
 }
 
 /* Of all that ask at the same moment one may go, and the next one only when that is back. */
-static void test_permit_for_one(void **state)
+TEST(permit_for_one)
 {
-	(void)state;
 	for (uint8_t at = 0; at < 5; at++) {
 		struct world *w = started(5);
 		struct core_peer_info info;
@@ -617,11 +599,10 @@ static void test_permit_for_one(void **state)
 }
 
 /* From one that does not come back a person takes it. */
-static void test_permit_taken_back(void **state)
+TEST(permit_taken_back)
 {
 	struct world *w = started(5);
 
-	(void)state;
 	assert_int_equal(permit(w, 1, REQUEST_NODE_STOP, 1), ANSWER_ACCEPTED);
 	kill_node(w, 1);
 	run_until(w, SECOND, NULL);
@@ -639,11 +620,10 @@ static void test_permit_taken_back(void **state)
 }
 
 /* From the row on it is no candidate, though it has not said so itself yet. */
-static void test_leaving_is_no_candidate(void **state)
+TEST(leaving_is_no_candidate)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	w->frozen[1] = true;
 	run_until(w, 5000, NULL);
 	request(w, 0, REQUEST_NODE_STOP, 1);
@@ -687,9 +667,8 @@ static void stop_and_start(uint8_t stop_at, uint8_t start_at, bool groups)
 	world_free(w);
 }
 
-static void test_cluster_stop_and_start(void **state)
+TEST(cluster_stop_and_start)
 {
-	(void)state;
 	for (uint8_t at = 0; at < 3; at++) {
 		stop_and_start(at, (uint8_t)(2 - at), true);
 		stop_and_start(at, at, false);
@@ -697,11 +676,10 @@ static void test_cluster_stop_and_start(void **state)
 }
 
 /* Their systems tell them one after the other: the last one still has groups to stop. */
-static void test_all_are_told_to_end(void **state)
+TEST(all_are_told_to_end)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	w->slow[0] = 2;
 	for (uint8_t i = 3; i-- > 0;) {
 		step(w, i, &(struct core_event){.type = CORE_EVENT_LEAVE});
@@ -718,11 +696,10 @@ static void test_all_are_told_to_end(void **state)
 	world_free(w);
 }
 
-static void test_cluster_reboot(void **state)
+TEST(cluster_reboot)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	assert_int_equal(command(w, 1, REQUEST_CLUSTER_REBOOT, NODE_NONE), ANSWER_ACCEPTED);
 	for (uint8_t i = 0; i < 3; i++)
 		assert_int_equal(w->power[i], FINAL_REBOOT);
@@ -736,11 +713,10 @@ static void test_cluster_reboot(void **state)
 }
 
 /* The coordinator has nothing to stop, but it alone knows the rows that tell the others to go. */
-static void test_cluster_reboot_reaches_all(void **state)
+TEST(cluster_reboot_reaches_all)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->config.groups[0].nodes[0] = 1;
 	w->config.groups[0].nodes[1] = 0;
 	w->power_is_quick = true;
@@ -758,11 +734,10 @@ static void test_cluster_reboot_reaches_all(void **state)
 
 /* ---- an agreed configuration (C1, C2) ---- */
 
-static void test_config_needs_all(void **state)
+TEST(config_needs_all)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	assert_int_equal(configure(w, 1, 0), ANSWER_BAD_VALUE);
 	assert_int_equal(configure(w, 1, HASH_NEW), ANSWER_NOT_READY);
 	ready(w, 0, HASH_NEW);
@@ -788,11 +763,10 @@ static void test_config_needs_all(void **state)
 }
 
 /* All or none: nobody applies it before all have it on disk. */
-static void test_config_waits_for_disks(void **state)
+TEST(config_waits_for_disks)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++)
 		ready(w, i, HASH_NEW);
 	w->disk_slow[2] = true;
@@ -807,13 +781,12 @@ static void test_config_waits_for_disks(void **state)
 }
 
 /* One had no view for a moment, and applied it: two halves that differ would never have another. */
-static void test_config_has_begun(void **state)
+TEST(config_has_begun)
 {
 	struct world *w = started(3);
 	struct core_config config = w->config;
 	struct core *c;
 
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++)
 		ready(w, i, HASH_NEW);
 	w->disk_slow[2] = true;
@@ -834,11 +807,10 @@ static void test_config_has_begun(void **state)
 }
 
 /* The coordinator dies with the row told and nothing answered: the others go on without it. */
-static void test_config_outlives_its_coordinator(void **state)
+TEST(config_outlives_its_coordinator)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++)
 		ready(w, i, HASH_NEW);
 	w->disk_slow[2] = true;
@@ -855,11 +827,10 @@ static void test_config_outlives_its_coordinator(void **state)
 
 /* The coordinator is cut off with a row that nobody else has heard of: it would run with what the
  * cluster never agreed on, and with a newer generation, for ever. */
-static void test_config_of_one_cut_off(void **state)
+TEST(config_of_one_cut_off)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++)
 		ready(w, i, HASH_NEW);
 	isolate(w, 0, true);
@@ -877,11 +848,10 @@ static void test_config_of_one_cut_off(void **state)
 }
 
 /* Who was away gets the row when it is back, and applies it as soon as it has the text. */
-static void test_config_and_who_was_away(void **state)
+TEST(config_and_who_was_away)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	kill_node(w, 2);
 	run_until(w, SECOND, NULL);
 	ready(w, 0, HASH_NEW);
@@ -901,11 +871,10 @@ static void test_config_and_who_was_away(void **state)
 }
 
 /* Generations go on from what is configured, though the rows on disk were lost. */
-static void test_config_generation(void **state)
+TEST(config_generation)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->config.config_generation = 7;
 	w->config.config_hash = HASH_NEW - 1;
 	for (uint8_t i = 0; i < 3; i++)
@@ -916,43 +885,4 @@ static void test_config_generation(void **state)
 	assert_int_equal(configure(w, 1, HASH_NEW), ANSWER_ACCEPTED);
 	assert_int_equal(w->apply_generation[2], 8);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_second_order),
-		cmocka_unit_test(test_other_orders),
-		cmocka_unit_test(test_contrary_orders),
-		cmocka_unit_test(test_start_elsewhere),
-		cmocka_unit_test(test_phase),
-		cmocka_unit_test(test_suspended_is_told),
-		cmocka_unit_test(test_suspended_refuses),
-		cmocka_unit_test(test_suspended_outlives_restarts),
-		cmocka_unit_test(test_suspended_on_its_way),
-		cmocka_unit_test(test_suspended_while_it_restarts),
-		cmocka_unit_test(test_suspended_lease_ends),
-		cmocka_unit_test(test_suspended_agent_can_leave),
-		cmocka_unit_test(test_server_stop),
-		cmocka_unit_test(test_server_power),
-		cmocka_unit_test(test_server_is_needed),
-		cmocka_unit_test(test_server_is_not_needed),
-		cmocka_unit_test(test_servers_are_needed_together),
-		cmocka_unit_test(test_permit_for_one),
-		cmocka_unit_test(test_permit_taken_back),
-		cmocka_unit_test(test_leaving_is_no_candidate),
-		cmocka_unit_test(test_cluster_stop_and_start),
-		cmocka_unit_test(test_all_are_told_to_end),
-		cmocka_unit_test(test_cluster_reboot),
-		cmocka_unit_test(test_cluster_reboot_reaches_all),
-		cmocka_unit_test(test_config_needs_all),
-		cmocka_unit_test(test_config_waits_for_disks),
-		cmocka_unit_test(test_config_has_begun),
-		cmocka_unit_test(test_config_outlives_its_coordinator),
-		cmocka_unit_test(test_config_of_one_cut_off),
-		cmocka_unit_test(test_config_and_who_was_away),
-		cmocka_unit_test(test_config_generation),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,11 +89,10 @@ static struct world *paused(uint8_t n, bool failback)
 	return w;
 }
 
-static void test_given_up(void **state)
+TEST(given_up)
 {
 	struct world *w = paused(3, true);
 
-	(void)state;
 	/* one is enough: that configuration cannot be agreed on any more */
 	tell(w, 2, HASH_NEW, true);
 	run_until(w, SECOND, on_1);
@@ -103,11 +102,10 @@ static void test_given_up(void **state)
 	world_free(w);
 }
 
-static void test_applied(void **state)
+TEST(applied)
 {
 	struct world *w = paused(3, false);
 
-	(void)state;
 	assert_int_equal(agree(w, 0), ANSWER_ACCEPTED);
 	for (uint8_t i = 0; i < 3; i++) {
 		run_until(w, SECOND, NULL);
@@ -120,11 +118,10 @@ static void test_applied(void **state)
 }
 
 /* Somebody has started it on two nodes meanwhile: one goes on with it, the other one stops it. */
-static void test_found_twice(void **state)
+TEST(found_twice)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	run_until(w, 2 * SECOND, NULL);
 	tell_all(w, HASH_NEW, false);
 	assert_int_equal(command(w, 0, REQUEST_GROUP_PAUSE, NODE_NONE), ANSWER_ACCEPTED);
@@ -143,11 +140,10 @@ static void test_found_twice(void **state)
 }
 
 /* A node cannot take it: nobody waits for it without end. */
-static void test_not_applied(void **state)
+TEST(not_applied)
 {
 	struct world *w = paused(3, false);
 
-	(void)state;
 	assert_int_equal(agree(w, 0), ANSWER_ACCEPTED);
 	run_until(w, 50 * SECOND, NULL);
 	assert_int_equal(owner(w), -1);
@@ -157,11 +153,10 @@ static void test_not_applied(void **state)
 }
 
 /* Given up in the moment in which it was agreed on: all take it. */
-static void test_agreed_all_the_same(void **state)
+TEST(agreed_all_the_same)
 {
 	struct world *w = paused(3, false);
 
-	(void)state;
 	assert_int_equal(agree(w, 0), ANSWER_ACCEPTED);
 	tell_all(w, HASH_NEW, true);
 	assert_int_equal(owner(w), -1);
@@ -175,11 +170,10 @@ static void test_agreed_all_the_same(void **state)
 }
 
 /* The node dies whose agent got the order; then all at once. */
-static void test_power_failure(void **state)
+TEST(power_failure)
 {
 	struct world *w = paused(3, false);
 
-	(void)state;
 	power_off(w, 0);
 	run_until(w, 2 * SECOND, on_1);
 	assert_int_equal(owner(w), 1);
@@ -196,11 +190,10 @@ static void test_power_failure(void **state)
 }
 
 /* What a person has ordered holds: before, meanwhile and after. */
-static void test_a_person_decides(void **state)
+TEST(a_person_decides)
 {
 	struct world *w = started(3, false);
 
-	(void)state;
 	assert_int_equal(command(w, 2, REQUEST_GROUP_PAUSE, NODE_NONE), ANSWER_NOT_READY);
 	assert_int_equal(owner(w), 1);
 	assert_int_equal(command(w, 2, REQUEST_GROUP_STOP, NODE_NONE), ANSWER_ACCEPTED);
@@ -224,19 +217,4 @@ static void test_a_person_decides(void **state)
 	assert_int_equal(command(w, 2, REQUEST_GROUP_START, 2), ANSWER_ACCEPTED);
 	assert_int_equal(owner(w), 2);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_given_up),
-		cmocka_unit_test(test_applied),
-		cmocka_unit_test(test_found_twice),
-		cmocka_unit_test(test_not_applied),
-		cmocka_unit_test(test_agreed_all_the_same),
-		cmocka_unit_test(test_power_failure),
-		cmocka_unit_test(test_a_person_decides),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

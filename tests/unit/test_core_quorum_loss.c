@@ -34,11 +34,10 @@ static bool stopped(const struct world *w)
 }
 
 /* Power comes when the groups are stopped, or have failed to. */
-static void test_reboot(void **state)
+TEST(reboot)
 {
 	struct world *w = world_that_takes(FINAL_REBOOT);
 
-	(void)state;
 	w->slow[0] = 2; /* resource 1 */
 	isolate(w, 0, true);
 	run_until(w, 100000, NULL);
@@ -60,11 +59,10 @@ static void test_reboot(void **state)
 	world_free(w);
 }
 
-static void test_power_without_waiting_for_a_stop_that_fails(void **state)
+TEST(power_without_waiting_for_a_stop_that_fails)
 {
 	struct world *w = world_that_takes(FINAL_SHUTDOWN);
 
-	(void)state;
 	w->stuck[0] = 2;
 	isolate(w, 0, true);
 	assert_true(run_until(w, 500000, acts));
@@ -74,13 +72,12 @@ static void test_power_without_waiting_for_a_stop_that_fails(void **state)
 }
 
 /* What resets the machine does not wait for anything. */
-static void test_at_once(void **state)
+TEST(at_once)
 {
 	static const enum final_action actions[] = {
 		FINAL_PANIC,	 FINAL_WATCHDOG_RESET, FINAL_BMC_RESET,	    FINAL_BMC_OFF,
 		FINAL_BMC_CYCLE, FINAL_BMC_NMI,	       FINAL_WATCHDOG_PANIC};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
 		struct world *w = world_that_takes(actions[i]);
 
@@ -96,11 +93,10 @@ static void test_at_once(void **state)
 }
 
 /* `server start` brings it back, and it can lose its lease again. */
-static void test_stop_service(void **state)
+TEST(stop_service)
 {
 	struct world *w = world_that_takes(FINAL_STOP_SERVICE);
 
-	(void)state;
 	isolate(w, 0, true);
 	assert_true(run_until(w, 500000, stopped));
 	run_until(w, 200000, NULL);
@@ -120,11 +116,10 @@ static void test_stop_service(void **state)
 }
 
 /* L6: others have installed a view without it while its lease still ran. */
-static void test_refusal(void **state)
+TEST(refusal)
 {
 	struct world *w = world_that_takes(FINAL_PANIC);
 
-	(void)state;
 	w->config.lease_us = 400000;
 	for (uint8_t i = 0; i < 3; i++)
 		boot(w, i);
@@ -142,11 +137,10 @@ static void test_refusal(void **state)
 }
 
 /* Nobody else is healthy, long since: rule F2 is about recoveries. */
-static void test_last_one(void **state)
+TEST(last_one)
 {
 	struct world *w = world_that_takes(FINAL_REBOOT);
 
-	(void)state;
 	w->config.lease_us = 400000;
 	for (uint8_t i = 0; i < 3; i++)
 		boot(w, i);
@@ -159,11 +153,10 @@ static void test_last_one(void **state)
 }
 
 /* Stopping the groups is done in any case, and no action. */
-static void test_default(void **state)
+TEST(default)
 {
 	static const enum final_action actions[] = {FINAL_NONE, FINAL_CONTINUE, FINAL_STOP_GROUP};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof actions / sizeof *actions; i++) {
 		struct world *w = world_that_takes(actions[i]);
 
@@ -181,11 +174,10 @@ static void test_default(void **state)
 }
 
 /* Who leaves has nothing to lose, whatever happens to the lease before it is gone. */
-static void test_leaving(void **state)
+TEST(leaving)
 {
 	struct world *w = world_that_takes(FINAL_PANIC);
 
-	(void)state;
 	step(w, 1, &(struct core_event){.type = CORE_EVENT_LEAVE});
 	w->slow[0] = 2;
 	step(w, 0, &(struct core_event){.type = CORE_EVENT_LEAVE});
@@ -203,11 +195,10 @@ static void test_leaving(void **state)
 }
 
 /* O1: no action in a suspended cluster; the groups are stopped all the same. */
-static void test_suspended(void **state)
+TEST(suspended)
 {
 	struct world *w = world_that_takes(FINAL_PANIC);
 
-	(void)state;
 	request(w, 0, REQUEST_CLUSTER_SUSPEND, NODE_NONE);
 	run_until(w, 200000, NULL);
 	assert_int_equal(w->last_answer, ANSWER_ACCEPTED);
@@ -217,21 +208,4 @@ static void test_suspended(void **state)
 	assert_int_equal(w->seen[EVENT_QUORUM_LOSS], 0);
 	assert_false(acts(w) || w->running[0][0] || w->running[0][1]);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_reboot),
-		cmocka_unit_test(test_power_without_waiting_for_a_stop_that_fails),
-		cmocka_unit_test(test_at_once),
-		cmocka_unit_test(test_stop_service),
-		cmocka_unit_test(test_refusal),
-		cmocka_unit_test(test_last_one),
-		cmocka_unit_test(test_default),
-		cmocka_unit_test(test_leaving),
-		cmocka_unit_test(test_suspended),
-	};
-
-	return cmocka_run_group_tests_name("core_quorum_loss", tests, NULL, NULL);
 }

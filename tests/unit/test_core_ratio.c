@@ -81,12 +81,11 @@ static void freeze(struct world *w, uint8_t node, uint64_t us)
 	w->frozen[node] = false;
 }
 
-static void test_multiplies_and_ends(void **state)
+TEST(multiplies_and_ends)
 {
 	struct world *w = started(3);
 	struct view before = self(w, 0).view;
 
-	(void)state;
 	assert_in_force(w, 1);
 	assert_int_equal(set_ratio(w, 1, 10, MINUTE), ANSWER_ACCEPTED);
 	assert_in_force(w, 10);
@@ -112,11 +111,10 @@ static void test_multiplies_and_ends(void **state)
 	world_free(w);
 }
 
-static void test_bad_values(void **state)
+TEST(bad_values)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	assert_int_equal(set_ratio(w, 1, 0, MINUTE), ANSWER_BAD_VALUE);
 	assert_int_equal(set_ratio(w, 1, RATIO_MAX + 1, MINUTE), ANSWER_BAD_VALUE);
 	assert_int_equal(set_ratio(w, 1, 2, 0), ANSWER_BAD_VALUE);
@@ -132,13 +130,12 @@ static void test_bad_values(void **state)
 }
 
 /* All end it within one hop, though the beginning was heard at different times. */
-static void test_ends_at_one_moment(void **state)
+TEST(ends_at_one_moment)
 {
 	struct world *w = started(3);
 	ha_time first = HA_TIME_NEVER, last = HA_TIME_ZERO;
 	bool over[3] = {false};
 
-	(void)state;
 	assert_int_equal(set_ratio(w, 0, 5, 10 * SECOND), ANSWER_ACCEPTED);
 	for (unsigned int left = 3; left;) {
 		run_until(w, 100, NULL);
@@ -156,11 +153,10 @@ static void test_ends_at_one_moment(void **state)
 }
 
 /* The same ratio for longer, then shorter: an event each time, and the last word counts. */
-static void test_set_anew(void **state)
+TEST(set_anew)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	set_ratio(w, 0, 10, 10 * SECOND);
 	assert_int_equal(set_ratio(w, 1, 10, MINUTE), ANSWER_ACCEPTED);
 	assert_int_equal(w->seen[EVENT_RATIO_SET], 6);
@@ -183,11 +179,10 @@ static void test_set_anew(void **state)
 /* ---- a ratio that shrinks (R4) ---- */
 
 /* The silence began under the old ratio: it may last as long as that allowed. */
-static void test_shrink_during_a_silence(void **state)
+TEST(shrink_during_a_silence)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	set_ratio(w, 0, 10, MINUTE);
 	w->frozen[2] = true;
 	run_until(w, 100000, NULL);
@@ -210,11 +205,10 @@ static void test_shrink_during_a_silence(void **state)
  * The peer never told the longer timeout, but we judged by it: the silence may go on all the
  * same.
  */
-static void test_shrink_unknown_to_the_peer(void **state)
+TEST(shrink_unknown_to_the_peer)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->config.lease_us = 400000;
 	for (uint8_t i = 0; i < 3; i++)
 		boot(w, i);
@@ -236,12 +230,11 @@ static void test_shrink_unknown_to_the_peer(void **state)
 }
 
 /* Who died under a large ratio is found soon after its end, and its lease is still waited for. */
-static void test_death_is_found_after_the_end(void **state)
+TEST(death_is_found_after_the_end)
 {
 	struct world *w = started(3);
 	ha_time end;
 
-	(void)state;
 	set_ratio(w, 1, 5000, 10 * SECOND); /* 150 s, and a lease of 200 s */
 	w->dead[0] = true;
 	run_until(w, 11 * SECOND, NULL);
@@ -256,11 +249,10 @@ static void test_death_is_found_after_the_end(void **state)
 }
 
 /* A limit that grows does not bring back who is silent: only a beat does. */
-static void test_growth_wakes_nobody(void **state)
+TEST(growth_wakes_nobody)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	w->frozen[2] = true;
 	run_until(w, SECOND, NULL);
 	assert_false(heard(w, 0, 2));
@@ -276,12 +268,11 @@ static void test_growth_wakes_nobody(void **state)
  * Cut off with a long lease when the ratio shrinks: nobody starts its group before that has run
  * out.
  */
-static void test_shrink_and_takeover(void **state)
+TEST(shrink_and_takeover)
 {
 	struct world *w = started(3);
 	ha_time cut;
 
-	(void)state;
 	set_ratio(w, 1, 10, MINUTE);
 	isolate(w, 0, true);
 	cut = w->now;
@@ -300,11 +291,10 @@ static void test_shrink_and_takeover(void **state)
 
 /* ---- the disk (P4, R5) ---- */
 
-static void test_longer_lease_waits_for_the_disk(void **state)
+TEST(longer_lease_waits_for_the_disk)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	w->disk_slow[2] = true;
 	assert_int_equal(set_ratio(w, 0, 10, MINUTE), ANSWER_NONE);
 	assert_int_equal(cluster(w, 0).lease_us, 400000);
@@ -321,11 +311,10 @@ static void test_longer_lease_waits_for_the_disk(void **state)
 }
 
 /* One that grows further keeps what it has until then: a slow disk must not make it fall to 1. */
-static void test_growth_is_no_gap(void **state)
+TEST(growth_is_no_gap)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	set_ratio(w, 0, 10, MINUTE);
 	for (uint8_t i = 0; i < 3; i++)
 		w->disk_slow[i] = true;
@@ -348,11 +337,10 @@ static void test_growth_is_no_gap(void **state)
  * The longest lease leaves the disk when those grants are over, not before; and a new ratio
  * that comes while that is being written waits for its own write.
  */
-static void test_lease_max_goes_down(void **state)
+TEST(lease_max_goes_down)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	set_ratio(w, 0, 10, MINUTE);
 	assert_int_equal(w->disk[1].lease_max_us, 400000);
 	request(w, 0, REQUEST_RATIO_RESET, NODE_NONE);
@@ -376,12 +364,11 @@ static void test_lease_max_goes_down(void **state)
 }
 
 /* Rule L5: a restart waits for the longest lease that its predecessor granted. */
-static void test_restart_waits_for_long_grants(void **state)
+TEST(restart_waits_for_long_grants)
 {
 	struct world *w = started(3);
 	ha_time cut;
 
-	(void)state;
 	set_ratio(w, 1, 50, MINUTE); /* a lease of 2 s */
 	isolate(w, 0, true);
 	cut = w->now;
@@ -396,12 +383,11 @@ static void test_restart_waits_for_long_grants(void **state)
 }
 
 /* Wait for a lease that is longer than what an entry of a vector can say (71 minutes). */
-static void test_very_long_lease(void **state)
+TEST(very_long_lease)
 {
 	struct world *w = world_new(3, 0);
 	ha_time cut;
 
-	(void)state;
 	w->config.interval_us = SECOND;
 	w->config.timeout_us = 3 * SECOND;
 	w->config.lease_us = 6 * SECOND;
@@ -424,11 +410,10 @@ static void test_very_long_lease(void **state)
 
 /* ---- restarts and views (R2, R6) ---- */
 
-static void test_restarted_node_takes_the_count_of_its_peers(void **state)
+TEST(restarted_node_takes_the_count_of_its_peers)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	set_ratio(w, 0, 10, 2 * MINUTE);
 	run_until(w, 30 * SECOND, NULL);
 	w->dead[2] = true;
@@ -445,11 +430,10 @@ static void test_restarted_node_takes_the_count_of_its_peers(void **state)
 }
 
 /* The coordinator goes: another one ends it, at the same time. */
-static void test_coordinator_changes(void **state)
+TEST(coordinator_changes)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	set_ratio(w, 2, 10, MINUTE);
 	w->dead[0] = true;
 	memset(w->running[0], 0, sizeof w->running[0]);
@@ -465,12 +449,11 @@ static void test_coordinator_changes(void **state)
 }
 
 /* All start again, again and again: it goes on, and it ends. */
-static void test_restarts_of_all(void **state)
+TEST(restarts_of_all)
 {
 	struct world *w = started(3);
 	uint64_t before = 5 * MINUTE;
 
-	(void)state;
 	set_ratio(w, 0, 10, before);
 	for (unsigned int round = 0; round < 3; round++) {
 		run_until(w, 90 * SECOND, NULL);
@@ -490,11 +473,10 @@ static void test_restarts_of_all(void **state)
 }
 
 /* Alone after a restart: no quorum, no coordinator, and still it ends. */
-static void test_alone(void **state)
+TEST(alone)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	set_ratio(w, 0, 10, MINUTE);
 	run_until(w, 10 * SECOND, NULL);
 	w->dead[0] = w->dead[1] = true;
@@ -516,11 +498,10 @@ static void test_alone(void **state)
 }
 
 /* A node that missed the change, both ways. */
-static void test_node_that_was_away(void **state)
+TEST(node_that_was_away)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	isolate(w, 2, true);
 	run_until(w, SECOND, NULL);
 	set_ratio(w, 0, 10, MINUTE);
@@ -542,11 +523,10 @@ static void test_node_that_was_away(void **state)
 }
 
 /* Waits are not multiplied: a node joins, and leaves, as fast as ever. */
-static void test_waits_are_as_ever(void **state)
+TEST(waits_are_as_ever)
 {
 	struct world *w = started(3);
 
-	(void)state;
 	w->dead[2] = true;
 	run_until(w, SECOND, NULL);
 	set_ratio(w, 0, 10000, MINUTE);
@@ -560,32 +540,4 @@ static void test_waits_are_as_ever(void **state)
 	run_until(w, SECOND, NULL);
 	assert_true(w->dead[2]);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_multiplies_and_ends),
-		cmocka_unit_test(test_bad_values),
-		cmocka_unit_test(test_ends_at_one_moment),
-		cmocka_unit_test(test_set_anew),
-		cmocka_unit_test(test_shrink_during_a_silence),
-		cmocka_unit_test(test_shrink_unknown_to_the_peer),
-		cmocka_unit_test(test_death_is_found_after_the_end),
-		cmocka_unit_test(test_growth_wakes_nobody),
-		cmocka_unit_test(test_shrink_and_takeover),
-		cmocka_unit_test(test_longer_lease_waits_for_the_disk),
-		cmocka_unit_test(test_growth_is_no_gap),
-		cmocka_unit_test(test_lease_max_goes_down),
-		cmocka_unit_test(test_restart_waits_for_long_grants),
-		cmocka_unit_test(test_very_long_lease),
-		cmocka_unit_test(test_restarted_node_takes_the_count_of_its_peers),
-		cmocka_unit_test(test_coordinator_changes),
-		cmocka_unit_test(test_restarts_of_all),
-		cmocka_unit_test(test_alone),
-		cmocka_unit_test(test_node_that_was_away),
-		cmocka_unit_test(test_waits_are_as_ever),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

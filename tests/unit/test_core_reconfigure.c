@@ -111,7 +111,7 @@ static struct core_config without_top(const struct core_config *config)
 }
 
 /* All indexes change, and what runs goes on running; the new group is started. */
-static void test_indexes_change(void **state)
+TEST(indexes_change)
 {
 	static const uint16_t moved[] = {1, 2};
 	struct world *w = started(3);
@@ -120,7 +120,6 @@ static void test_indexes_change(void **state)
 	uint64_t life = life_of(w, 0);
 	unsigned int starts = w->starts, stops = w->n_stopped;
 
-	(void)state;
 	reconfigure_all(w, &c, moved);
 	run_until(w, SECOND, NULL);
 	assert_int_equal(w->starts, starts + 1);
@@ -146,14 +145,13 @@ static void test_indexes_change(void **state)
 }
 
 /* Rule G22: it ran on node 1 before it was configured, which that node does not say at once. */
-static void test_new_group_runs_already(void **state)
+TEST(new_group_runs_already)
 {
 	static const uint16_t same[] = {0, 1};
 	struct world *w = started(3);
 	struct core_config c = with_group(&w->config, false);
 	struct core_event found = {.type = CORE_EVENT_FOUND, .found = {2, FOUND_LOOKING, "why"}};
 
-	(void)state;
 	reconfigure_all(w, &c, same);
 	run_until(w, w->config.interval_us, NULL);
 	step(w, 1, &found);
@@ -171,13 +169,12 @@ static void test_new_group_runs_already(void **state)
  * One after the other, some time apart: rows of those who differ are left alone, nothing is
  * lost.
  */
-static void test_one_after_the_other(void **state)
+TEST(one_after_the_other)
 {
 	struct world *w = started(3);
 	struct core_config c = with_group(&w->config, false);
 	struct view before = self(w, 0).view;
 
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++) {
 		assert_int_equal(try(w, 2 - i, &c), 0);
 		run_until(w, 200000, NULL);
@@ -197,13 +194,12 @@ static void test_one_after_the_other(void **state)
  * Where only names differ, rows and digests look alike: still nothing is placed on the word of a
  * member whose objects are others (rules C3, G3).
  */
-static void test_word_of_others(void **state)
+TEST(word_of_others)
 {
 	struct world *w = started(3);
 	struct core_config c = w->config;
 	unsigned int starts;
 
-	(void)state;
 	request(w, 0, REQUEST_GROUP_STOP, NODE_NONE);
 	run_until(w, SECOND, NULL);
 	starts = w->starts;
@@ -224,12 +220,11 @@ static void test_word_of_others(void **state)
 }
 
 /* A command of one that has other objects means something else: it is not carried out. */
-static void test_commands_of_others(void **state)
+TEST(commands_of_others)
 {
 	struct world *w = started(3);
 	struct core_config c = with_group(&w->config, true);
 
-	(void)state;
 	c.request_timeout_us = w->config.request_timeout_us;
 	assert_int_equal(try(w, 2, &c), 0);
 	request(w, 2, REQUEST_GROUP_STOP, NODE_NONE); /* of group 0, the new one */
@@ -243,13 +238,12 @@ static void test_commands_of_others(void **state)
 }
 
 /* A member that stays different leaves the view after a request_timeout, and is not taken in. */
-static void test_who_stays_behind(void **state)
+TEST(who_stays_behind)
 {
 	struct world *w = started(3);
 	struct core_config c = with_group(&w->config, false);
 	struct core_peer_info info;
 
-	(void)state;
 	w->config.request_timeout_us = c.request_timeout_us;
 	assert_int_equal(try(w, 1, &c), 0);
 	assert_int_equal(try(w, 2, &c), 0);
@@ -275,12 +269,11 @@ static void test_who_stays_behind(void **state)
 }
 
 /* Two and two: neither half could go on alone, so what runs goes on, and nothing is placed. */
-static void test_half_and_half(void **state)
+TEST(half_and_half)
 {
 	struct world *w = started(4);
 	struct core_config c = with_group(&w->config, false);
 
-	(void)state;
 	assert_int_equal(try(w, 2, &c), 0);
 	assert_int_equal(try(w, 3, &c), 0);
 	run_until(w, 5 * SECOND, NULL);
@@ -296,13 +289,12 @@ static void test_half_and_half(void **state)
 }
 
 /* While what was agreed is being applied, a difference is no alarm; if it stays, it is. */
-static void test_alarm_of_difference(void **state)
+TEST(alarm_of_difference)
 {
 	struct world *w = started(3);
 	struct core_config c = w->config;
 	struct core_event e = {.type = CORE_EVENT_CONFIG_READY};
 
-	(void)state;
 	c.config_hash = HASH_NEW;
 	c.config_generation = 1;
 	e.config_ready.hash = HASH_NEW;
@@ -337,12 +329,11 @@ static void test_alarm_of_difference(void **state)
 	world_free(w);
 }
 
-static void test_what_would_be_lost(void **state)
+TEST(what_would_be_lost)
 {
 	struct world *w = started(3);
 	struct core_config c = without_top(&w->config), d = w->config;
 
-	(void)state;
 	assert_int_equal(try(w, 0, &c), -EBUSY); /* it runs there */
 	assert_int_equal(owner(w), 0);
 	d.resources[0].address = !d.resources[0].address; /* another thing by the same name */
@@ -368,12 +359,11 @@ static void test_what_would_be_lost(void **state)
 }
 
 /* Rule C4: a stop that failed need not keep its resource for ever. */
-static void test_what_does_not_stop(void **state)
+TEST(what_does_not_stop)
 {
 	struct world *w = started(3);
 	struct core_config c = without_top(&w->config), same = w->config;
 
-	(void)state;
 	w->stuck[0] = 1U << 1;
 	request(w, 0, REQUEST_GROUP_STOP, NODE_NONE);
 	run_until(w, SECOND, NULL);
@@ -398,13 +388,12 @@ static void test_what_does_not_stop(void **state)
 	world_free(w);
 }
 
-static void test_bad_configurations(void **state)
+TEST(bad_configurations)
 {
 	struct world *w = started(3);
 	struct core_config c = w->config;
 	struct core *none = NULL;
 
-	(void)state;
 	c.nodes[1].votes = 3;
 	assert_int_equal(try(w, 0, &c), -EINVAL);
 	c.nodes[1].votes = 2;
@@ -434,7 +423,7 @@ static void test_bad_configurations(void **state)
 }
 
 /* Rules J1 and J2: what may follow what while groups run. */
-static void test_other_votes(void **state)
+TEST(other_votes)
 {
 	static const struct {
 		uint8_t n_nodes, then; /* nodes, and how many there are next */
@@ -455,7 +444,6 @@ static void test_other_votes(void **state)
 		{3, 2, {1, 1, 1}, {1, 1}, -EINVAL},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct world *w = world_new(cases[i].n_nodes, 0);
 		struct core_config next;
@@ -478,13 +466,12 @@ static void test_other_votes(void **state)
 }
 
 /* Rule J7: the next process of the first agent takes longer than anybody is given who hangs. */
-static void test_slow_changeover(void **state)
+TEST(slow_changeover)
 {
 	struct world *w = started(3);
 	struct core_event e = {.type = CORE_EVENT_CONFIG_READY,
 			       .config_ready = {.hash = HASH_NEW, .regroups = true}};
 
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++)
 		step(w, i, &e);
 	run_until(w, 100000, NULL);
@@ -506,12 +493,11 @@ static void test_slow_changeover(void **state)
 }
 
 /* Rule J4: with the same quorum disk before and after; which one it is only the agent knows. */
-static void test_nodes_with_a_disk(void **state)
+TEST(nodes_with_a_disk)
 {
 	struct world *w = world_new(2, 0);
 	struct core_config next;
 
-	(void)state;
 	w->config.disk_timeout_us = w->config.stall_timeout_us = 100000;
 	for (uint8_t n = 0; n < 2; n++)
 		boot(w, n);
@@ -529,13 +515,12 @@ static void test_nodes_with_a_disk(void **state)
 }
 
 /* Rule J8: only who surely holds nothing, and not the last but one. */
-static void test_removed_node(void **state)
+TEST(removed_node)
 {
 	struct world *w = started(3);
 	struct core_config next = w->config;
 	struct core *none = NULL;
 
-	(void)state;
 	next.self = 0;
 	next.config_hash = HASH_NEW;
 	next.nodes[2].removed = true;
@@ -554,13 +539,12 @@ static void test_removed_node(void **state)
 }
 
 /* An order that is on its way is answered by its number, whatever its resource is called now. */
-static void test_operation_in_progress(void **state)
+TEST(operation_in_progress)
 {
 	static const uint16_t moved[] = {1, 2};
 	struct world *w = started(3);
 	struct core_config c = with_group(&w->config, true);
 
-	(void)state;
 	w->slow[0] = 2;
 	request(w, 0, REQUEST_GROUP_MOVE, 1);
 	run_until(w, 100000, NULL);
@@ -582,13 +566,12 @@ static void test_operation_in_progress(void **state)
 }
 
 /* A command in hand follows its object; if that has gone, it is refused. */
-static void test_command_in_hand(void **state)
+TEST(command_in_hand)
 {
 	static const uint16_t moved[] = {1, 2};
 	struct world *w = started(3);
 	struct core_config c = with_group(&w->config, true);
 
-	(void)state;
 	isolate(w, 0, true); /* the coordinator does not hear it */
 	request(w, 2, REQUEST_GROUP_MOVE, 2);
 	reconfigure_all(w, &c, moved);
@@ -627,7 +610,7 @@ static void test_command_in_hand(void **state)
 }
 
 /* What an operator has said stays said: stopped resources, suspended monitors, counters. */
-static void test_orders_are_carried_over(void **state)
+TEST(orders_are_carried_over)
 {
 	static const uint16_t moved[] = {1, 2};
 	struct world *w = started(3);
@@ -635,7 +618,6 @@ static void test_orders_are_carried_over(void **state)
 	struct core_event e = {.type = CORE_EVENT_REQUEST};
 	struct core_monitor_info info;
 
-	(void)state;
 	w->config.n_monitors = 1;
 	w->config.monitors[0] = (struct core_monitor_config){
 		.name = "m", .nodes = 7, .active_group = UINT16_MAX, .active_resource = UINT16_MAX};
@@ -681,13 +663,12 @@ static void test_orders_are_carried_over(void **state)
  * Other times: a longer lease waits for its disk (P4; post() watches), a shorter one is over in
  * time.
  */
-static void test_other_times(void **state)
+TEST(other_times)
 {
 	struct world *w = started(3);
 	struct core_config c = w->config;
 	struct core_cluster_info info;
 
-	(void)state;
 	c.config_hash = HASH_NEW;
 	c.timeout_us = 60000;
 	c.lease_us = 80000;
@@ -719,14 +700,13 @@ static void test_other_times(void **state)
 }
 
 /* What is new may be wrong: it moves nothing that runs before it has been well once (M3). */
-static void test_new_monitor_of_what_runs(void **state)
+TEST(new_monitor_of_what_runs)
 {
 	static const uint16_t same[] = {0, 1};
 	struct world *w = started(3);
 	struct core_config c = w->config;
 	struct core_event said = {.type = CORE_EVENT_MONITOR};
 
-	(void)state;
 	c.n_monitors = 1;
 	c.monitors[0] = (struct core_monitor_config){.name = "m",
 						     .nodes = 7,
@@ -757,7 +737,7 @@ static void test_new_monitor_of_what_runs(void **state)
 }
 
 /* Nor does a gate, which is not passed elsewhere either (M8). */
-static void test_new_gate_of_what_runs(void **state)
+TEST(new_gate_of_what_runs)
 {
 	static const uint16_t same[] = {0, 1};
 	struct world *w = started(3);
@@ -765,7 +745,6 @@ static void test_new_gate_of_what_runs(void **state)
 	struct core_event said = {.type = CORE_EVENT_MONITOR};
 	struct core_monitor_info info;
 
-	(void)state;
 	c.n_monitors = 1;
 	c.monitors[0] = (struct core_monitor_config){.name = "m",
 						     .nodes = 7,
@@ -791,33 +770,4 @@ static void test_new_gate_of_what_runs(void **state)
 	run_until(w, SECOND, NULL);
 	assert_int_equal(owner(w), 2);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_indexes_change),
-		cmocka_unit_test(test_new_group_runs_already),
-		cmocka_unit_test(test_one_after_the_other),
-		cmocka_unit_test(test_word_of_others),
-		cmocka_unit_test(test_commands_of_others),
-		cmocka_unit_test(test_who_stays_behind),
-		cmocka_unit_test(test_half_and_half),
-		cmocka_unit_test(test_alarm_of_difference),
-		cmocka_unit_test(test_what_would_be_lost),
-		cmocka_unit_test(test_what_does_not_stop),
-		cmocka_unit_test(test_bad_configurations),
-		cmocka_unit_test(test_other_votes),
-		cmocka_unit_test(test_slow_changeover),
-		cmocka_unit_test(test_nodes_with_a_disk),
-		cmocka_unit_test(test_removed_node),
-		cmocka_unit_test(test_operation_in_progress),
-		cmocka_unit_test(test_command_in_hand),
-		cmocka_unit_test(test_orders_are_carried_over),
-		cmocka_unit_test(test_other_times),
-		cmocka_unit_test(test_new_monitor_of_what_runs),
-		cmocka_unit_test(test_new_gate_of_what_runs),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,12 +20,11 @@ static void come_back(struct world *w, uint8_t node)
 
 /* ---- the steps, one after the other ---- */
 
-static void test_every_step(void **state)
+TEST(every_step)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m = add_watch(w, 1);
 
-	(void)state;
 	m->restarts = 2;
 	m->final = FINAL_STOP_GROUP;
 	start_all(w);
@@ -56,11 +55,10 @@ static void test_every_step(void **state)
 }
 
 /* An error that comes again soon after a good check gets to the next step all the same. */
-static void test_a_good_check_is_no_amnesty(void **state)
+TEST(a_good_check_is_no_amnesty)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1)->restarts = 1;
 	start_all(w);
 	error_at(w, 0, 0);
@@ -71,11 +69,10 @@ static void test_a_good_check_is_no_amnesty(void **state)
 	world_free(w);
 }
 
-static void test_as_many_failovers_as_nodes(void **state)
+TEST(as_many_failovers_as_nodes)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1)->restarts = 0;
 	w->config.failure_expiry_us = 0;
 	start_all(w);
@@ -100,12 +97,11 @@ static void test_as_many_failovers_as_nodes(void **state)
 	world_free(w);
 }
 
-static void test_no_failover_without_a_candidate(void **state)
+TEST(no_failover_without_a_candidate)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m = add_watch(w, 1);
 
-	(void)state;
 	m->restarts = 0;
 	m->final = FINAL_STOP_RESOURCE;
 	w->config.groups[0].n_nodes = 2;
@@ -123,11 +119,10 @@ static void test_no_failover_without_a_candidate(void **state)
 }
 
 /* Rule G10: nobody would be given it any more, so it is better not taken away. */
-static void test_no_failover_beyond_the_limit(void **state)
+TEST(no_failover_beyond_the_limit)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1)->restarts = 0;
 	w->config.groups[0].failover_limit = 1;
 	start_all(w);
@@ -142,11 +137,10 @@ static void test_no_failover_beyond_the_limit(void **state)
 }
 
 /* Rule G8: a person is to look at it. */
-static void test_manual_failover(void **state)
+TEST(manual_failover)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1)->restarts = 0;
 	w->config.groups[0].failover_manual = true;
 	start_all(w);
@@ -160,11 +154,10 @@ static void test_manual_failover(void **state)
 }
 
 /* The coordinator is somebody else, and learns why. */
-static void test_the_cause_reaches_the_coordinator(void **state)
+TEST(the_cause_reaches_the_coordinator)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1)->restarts = 0;
 	start_all(w);
 	command(w, 0, REQUEST_GROUP_MOVE, 2, 0);
@@ -179,12 +172,11 @@ static void test_the_cause_reaches_the_coordinator(void **state)
 
 /* ---- what keeps it from recovering ---- */
 
-static void test_a_target_that_is_not_active(void **state)
+TEST(a_target_that_is_not_active)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m = add_watch(w, 1);
 
-	(void)state;
 	m->active_resource = UINT16_MAX;
 	start_all(w);
 	for (int i = 0; i < 3; i++)
@@ -199,11 +191,10 @@ static void test_a_target_that_is_not_active(void **state)
 	world_free(w);
 }
 
-static void test_a_suspended_cluster(void **state)
+TEST(a_suspended_cluster)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1);
 	start_all(w);
 	assert_int_equal(command(w, 1, REQUEST_CLUSTER_SUSPEND, NODE_NONE, 0), ANSWER_ACCEPTED);
@@ -220,12 +211,11 @@ static void test_a_suspended_cluster(void **state)
 	world_free(w);
 }
 
-static void test_a_node_that_leaves(void **state)
+TEST(a_node_that_leaves)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m = add_monitor(w);
 
-	(void)state;
 	m->recovery = RECOVER_NODE;
 	m->restarts = 1;
 	start_all(w);
@@ -239,11 +229,10 @@ static void test_a_node_that_leaves(void **state)
 	world_free(w);
 }
 
-static void test_a_suspended_monitor(void **state)
+TEST(a_suspended_monitor)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1)->scripts = 1U << STAGE_RESTART;
 	start_all(w);
 	error_at(w, 0, 0);
@@ -255,12 +244,11 @@ static void test_a_suspended_monitor(void **state)
 	world_free(w);
 }
 
-static void test_one_recovery_of_a_group_at_a_time(void **state)
+TEST(one_recovery_of_a_group_at_a_time)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m;
 
-	(void)state;
 	add_watch(w, 0)->scripts = 1U << STAGE_RESTART;
 	add_watch(w, 1);
 	m = add_monitor(w);
@@ -299,11 +287,10 @@ static void test_one_recovery_of_a_group_at_a_time(void **state)
 	world_free(w);
 }
 
-static void test_dummy_failure_from_another_node(void **state)
+TEST(dummy_failure_from_another_node)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1)->restarts = 1;
 	start_all(w);
 	assert_int_equal(command(w, 2, REQUEST_MONITOR_FAIL, 0, 0), ANSWER_ACCEPTED);
@@ -318,13 +305,12 @@ static void test_dummy_failure_from_another_node(void **state)
 
 /* ---- programs before a step ---- */
 
-static void test_a_program_before_each_step(void **state)
+TEST(a_program_before_each_step)
 {
 	static const uint8_t stages[] = {STAGE_RESTART, STAGE_FAILOVER};
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m = add_watch(w, 1);
 
-	(void)state;
 	m->scripts = 7;
 	m->final = FINAL_STOP_GROUP;
 	start_all(w);
@@ -361,11 +347,10 @@ static void test_a_program_before_each_step(void **state)
 	world_free(w);
 }
 
-static void test_a_program_that_never_answers(void **state)
+TEST(a_program_that_never_answers)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1)->scripts = 1U << STAGE_RESTART;
 	start_all(w);
 	error_at(w, 0, 0);
@@ -379,9 +364,8 @@ static void test_a_program_that_never_answers(void **state)
 	world_free(w);
 }
 
-static void test_the_reason_goes_during_the_program(void **state)
+TEST(the_reason_goes_during_the_program)
 {
-	(void)state;
 	for (int how = 0; how < 3; how++) {
 		struct world *w = world_of_groups();
 
@@ -402,12 +386,11 @@ static void test_the_reason_goes_during_the_program(void **state)
 	}
 }
 
-static void test_another_step_after_the_program(void **state)
+TEST(another_step_after_the_program)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m = add_watch(w, 1);
 
-	(void)state;
 	m->restarts = 0;
 	m->scripts = 7;
 	w->config.groups[0].n_nodes = 2;
@@ -445,11 +428,10 @@ static struct world *to_the_end(bool alone, bool others_well)
 	return w;
 }
 
-static void test_final_reboot(void **state)
+TEST(final_reboot)
 {
 	struct world *w = to_the_end(false, true);
 
-	(void)state;
 	assert_int_equal(w->power[0], FINAL_REBOOT);
 	assert_false(w->running[0][0] || w->running[0][2]); /* in good order */
 	assert_int_equal(owner(w), 1);
@@ -457,11 +439,10 @@ static void test_final_reboot(void **state)
 	world_free(w);
 }
 
-static void test_final_suppressed(void **state)
+TEST(final_suppressed)
 {
 	struct world *w = to_the_end(false, false);
 
-	(void)state;
 	assert_int_equal(w->power[0], FINAL_NONE);
 	assert_int_equal(w->seen[EVENT_FINAL_SUPPRESSED], 1);
 	assert_int_equal(w->last[EVENT_FINAL_SUPPRESSED].arg[1], 0);
@@ -475,12 +456,11 @@ static void test_final_suppressed(void **state)
 }
 
 /* Rule G20: one that checks on where its group was lets it return when it is well there. */
-static void test_back_when_it_is_well(void **state)
+TEST(back_when_it_is_well)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m = add_monitor(w);
 
-	(void)state;
 	m->recovery = RECOVER_GROUP;
 	m->failovers = FAILOVERS_NODES;
 	w->config.groups[0].failback = true;
@@ -500,11 +480,10 @@ static void test_back_when_it_is_well(void **state)
 	world_free(w);
 }
 
-static void test_nothing_configured(void **state)
+TEST(nothing_configured)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_monitor(w);
 	start_all(w);
 	w->n_stopped = w->begun[0] = 0;
@@ -515,33 +494,4 @@ static void test_nothing_configured(void **state)
 	assert_int_equal(w->seen[EVENT_FINAL_ACTION], 0);
 	assert_int_equal(w->seen[EVENT_MONITOR_SKIPPED], 0);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_every_step),
-		cmocka_unit_test(test_a_good_check_is_no_amnesty),
-		cmocka_unit_test(test_as_many_failovers_as_nodes),
-		cmocka_unit_test(test_no_failover_without_a_candidate),
-		cmocka_unit_test(test_no_failover_beyond_the_limit),
-		cmocka_unit_test(test_manual_failover),
-		cmocka_unit_test(test_the_cause_reaches_the_coordinator),
-		cmocka_unit_test(test_a_target_that_is_not_active),
-		cmocka_unit_test(test_a_suspended_cluster),
-		cmocka_unit_test(test_a_node_that_leaves),
-		cmocka_unit_test(test_a_suspended_monitor),
-		cmocka_unit_test(test_one_recovery_of_a_group_at_a_time),
-		cmocka_unit_test(test_dummy_failure_from_another_node),
-		cmocka_unit_test(test_a_program_before_each_step),
-		cmocka_unit_test(test_a_program_that_never_answers),
-		cmocka_unit_test(test_the_reason_goes_during_the_program),
-		cmocka_unit_test(test_another_step_after_the_program),
-		cmocka_unit_test(test_final_reboot),
-		cmocka_unit_test(test_final_suppressed),
-		cmocka_unit_test(test_back_when_it_is_well),
-		cmocka_unit_test(test_nothing_configured),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,12 +2,11 @@
 /* Restarts in place, by the recovery of a monitor (rules M1, M2, L3), in small stories. */
 #include "tests/unit/core_monitors.h"
 
-static void test_a_resource_with_its_dependents(void **state)
+TEST(a_resource_with_its_dependents)
 {
 	struct world *w = world_of_groups();
 	struct group_intent before, after;
 
-	(void)state;
 	add_watch(w, 0);
 	start_all(w);
 	before = look_group(w, 1, 0).intent;
@@ -43,11 +42,10 @@ static void test_a_resource_with_its_dependents(void **state)
 	world_free(w);
 }
 
-static void test_a_resource_alone(void **state)
+TEST(a_resource_alone)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1);
 	add_monitor(w)->active_resource = 0; /* what it depends on is not touched */
 	start_all(w);
@@ -61,12 +59,11 @@ static void test_a_resource_alone(void **state)
 }
 
 /* All of it is down before any of it comes up again. */
-static void test_a_group_as_a_whole(void **state)
+TEST(a_group_as_a_whole)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m = add_monitor(w);
 
-	(void)state;
 	m->recovery = RECOVER_GROUP;
 	m->target = 1;
 	m->restarts = 1;
@@ -97,12 +94,11 @@ static void test_a_group_as_a_whole(void **state)
 	world_free(w);
 }
 
-static void test_all_groups_of_a_node(void **state)
+TEST(all_groups_of_a_node)
 {
 	struct world *w = world_of_groups();
 	struct core_monitor_config *m = add_monitor(w);
 
-	(void)state;
 	m->recovery = RECOVER_NODE;
 	m->restarts = 1;
 	m->failovers = FAILOVERS_NODES;
@@ -129,11 +125,10 @@ static void test_all_groups_of_a_node(void **state)
 	world_free(w);
 }
 
-static void test_a_start_that_fails(void **state)
+TEST(a_start_that_fails)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 1)->restarts = 5;
 	w->config.resources[1].start_retries = 2;
 	start_all(w);
@@ -151,11 +146,10 @@ static void test_a_start_that_fails(void **state)
 	world_free(w);
 }
 
-static void test_a_stop_that_fails(void **state)
+TEST(a_stop_that_fails)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 0);
 	start_all(w);
 	w->stuck[0] = 1;
@@ -170,9 +164,8 @@ static void test_a_stop_that_fails(void **state)
 }
 
 /* Rules L3, G1: a stop and a start under one lease, or nothing. */
-static void test_the_lease_ends_meanwhile(void **state)
+TEST(the_lease_ends_meanwhile)
 {
-	(void)state;
 	for (int half = 0; half < 2; half++) {
 		struct world *w = world_of_groups();
 
@@ -203,11 +196,10 @@ static void test_the_lease_ends_meanwhile(void **state)
 	}
 }
 
-static void test_a_row_takes_it_away_meanwhile(void **state)
+TEST(a_row_takes_it_away_meanwhile)
 {
 	struct world *w = world_of_groups();
 
-	(void)state;
 	add_watch(w, 0);
 	start_all(w);
 	w->slow[0] = 2;
@@ -225,20 +217,4 @@ static void test_a_row_takes_it_away_meanwhile(void **state)
 	run_until(w, SECOND, NULL);
 	assert_int_equal(owner(w), 0); /* nothing is left of the restart */
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_a_resource_with_its_dependents),
-		cmocka_unit_test(test_a_resource_alone),
-		cmocka_unit_test(test_a_group_as_a_whole),
-		cmocka_unit_test(test_all_groups_of_a_node),
-		cmocka_unit_test(test_a_start_that_fails),
-		cmocka_unit_test(test_a_stop_that_fails),
-		cmocka_unit_test(test_the_lease_ends_meanwhile),
-		cmocka_unit_test(test_a_row_takes_it_away_meanwhile),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,9 +30,8 @@ static int resume(struct world *w, uint8_t i)
 }
 
 /* Whoever it is, for two seconds: the same view and life, and nothing is started or stopped. */
-static void test_nobody_notices(void **state)
+TEST(nobody_notices)
 {
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++) {
 		struct world *w = world_of(3, 0, 5 * USEC_PER_SEC);
 		struct core_self_info before = self_of(w, i), after;
@@ -62,11 +61,10 @@ static void test_nobody_notices(void **state)
 }
 
 /* Nobody comes: it counts as failed when stall_timeout is over, and not before. */
-static void test_nobody_comes(void **state)
+TEST(nobody_comes)
 {
 	struct world *w = world_of(3, 0, USEC_PER_SEC);
 
-	(void)state;
 	kill_agent(w, 0);
 	assert_false(run_until(w, 900 * MS, on_1));
 	assert_int_equal(w->seen[EVENT_NODE_SILENT], 0);
@@ -80,12 +78,11 @@ static void test_nobody_comes(void **state)
 }
 
 /* Whoever ended its lease is not waited for. */
-static void test_an_end_without_a_lease(void **state)
+TEST(an_end_without_a_lease)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 	struct kernel_state *s = &w->kernels->node[0];
 
-	(void)state;
 	kill_agent(w, 0);
 	lease_set_word(s, lease_generation(s->word) + 1, 0, 0, 0);
 	assert_true(run_until(w, 200 * MS, on_1));
@@ -94,13 +91,12 @@ static void test_an_end_without_a_lease(void **state)
 }
 
 /* What was being started is stopped first, and it is no failure of the resource. */
-static void test_killed_during_a_start(void **state)
+TEST(killed_during_a_start)
 {
 	struct world *w = world_of(3, 0, 5 * USEC_PER_SEC);
 	struct core_event move = {.type = CORE_EVENT_REQUEST,
 				  .request = {.kind = REQUEST_GROUP_MOVE, .target = 1}};
 
-	(void)state;
 	w->slow_start[1] = 2;
 	step(w, 0, &move);
 	run_until(w, 200 * MS, NULL);
@@ -121,14 +117,13 @@ static void test_killed_during_a_start(void **state)
 }
 
 /* A write whose end nobody heard is made again, with a higher number. */
-static void test_killed_during_a_write(void **state)
+TEST(killed_during_a_write)
 {
 	struct world *w = world_of(3, 0, 5 * USEC_PER_SEC);
 	struct core_event stop = {.type = CORE_EVENT_REQUEST,
 				  .request = {.kind = REQUEST_GROUP_STOP, .target = NODE_NONE}};
 	uint64_t generation;
 
-	(void)state;
 	w->disk_slow[1] = true;
 	step(w, 0, &stop);
 	run_until(w, 100 * MS, NULL);
@@ -145,9 +140,8 @@ static void test_killed_during_a_write(void **state)
 }
 
 /* Before any action of the steps of two beats: what was left of a step is made up for. */
-static void test_killed_within_a_step(void **state)
+TEST(killed_within_a_step)
 {
-	(void)state;
 	for (int budget = 0; budget < 60; budget++) {
 		struct world *w = world_of(3, 0, 5 * USEC_PER_SEC);
 		struct core_event move = {.type = CORE_EVENT_REQUEST,
@@ -167,13 +161,12 @@ static void test_killed_within_a_step(void **state)
 	}
 }
 
-static void test_who_does_not_go_on(void **state)
+TEST(who_does_not_go_on)
 {
 	struct world *w = world_of(3, 0, 5 * USEC_PER_SEC);
 	struct core_config config = w->config;
 	struct durable_state *disk = &w->disk[0], other = *disk;
 
-	(void)state;
 	config.self = 0;
 	kill_agent(w, 0);
 	assert_int_equal(core_resume(w->core[0], &config, NULL), -ESTALE);
@@ -193,11 +186,10 @@ static void test_who_does_not_go_on(void **state)
 }
 
 /* Told to leave, and killed for taking too long: whoever starts it again wants it to take part. */
-static void test_who_was_leaving(void **state)
+TEST(who_was_leaving)
 {
 	struct world *w = world_of(3, 0, 5 * USEC_PER_SEC);
 
-	(void)state;
 	w->slow[0] = 3;
 	step(w, 0, &(struct core_event){.type = CORE_EVENT_LEAVE});
 	run_until(w, 100 * MS, NULL);
@@ -207,11 +199,10 @@ static void test_who_was_leaving(void **state)
 }
 
 /* An order is carried out, whatever happens to the one who does so. */
-static void test_an_order_to_leave_stands(void **state)
+TEST(an_order_to_leave_stands)
 {
 	struct world *w = world_of(3, 0, 5 * USEC_PER_SEC);
 
-	(void)state;
 	w->slow[0] = 3;
 	step(w, 1,
 	     &(struct core_event){
@@ -242,11 +233,10 @@ static bool takes_part(const struct world *w)
 }
 
 /* Maintenance goes on, though its agent was killed or replaced: until `server start` (O4). */
-static void test_who_was_stopped_stays_so(void **state)
+TEST(who_was_stopped_stays_so)
 {
 	struct world *w = world_of(3, 0, 5 * USEC_PER_SEC);
 
-	(void)state;
 	assert_false(self_of(w, 0).told_off);
 	request(w, 1, REQUEST_NODE_STOP, 0);
 	assert_true(run_until(w, USEC_PER_SEC, has_stopped));
@@ -265,11 +255,10 @@ static void test_who_was_stopped_stays_so(void **state)
 }
 
 /* The order to start was accepted for the life that has just ended: it is not lost. */
-static void test_started_between_two_lives(void **state)
+TEST(started_between_two_lives)
 {
 	struct world *w = world_of(3, 0, 5 * USEC_PER_SEC);
 
-	(void)state;
 	request(w, 1, REQUEST_NODE_STOP, 0);
 	assert_true(run_until(w, USEC_PER_SEC, has_stopped));
 	run_until(w, 100 * MS, NULL);
@@ -283,35 +272,14 @@ static void test_started_between_two_lives(void **state)
 }
 
 /* It may lie anywhere, and moves as it is. */
-static void test_a_place_of_its_own(void **state)
+TEST(a_place_of_its_own)
 {
 	struct world *w = world_of(3, 0, 5 * USEC_PER_SEC);
 	struct core *core = core_place(w->core[0], malloc(core_size()));
 
-	(void)state;
 	w->core[0] = core;
 	run_until(w, USEC_PER_SEC, NULL);
 	assert_true(on_0(w));
 	assert_int_equal(w->seen[EVENT_NODE_SILENT] + w->n_stopped, 0);
 	world_free(w);
-}
-
-int main(void)
-{
-	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_nobody_notices),
-		cmocka_unit_test(test_nobody_comes),
-		cmocka_unit_test(test_an_end_without_a_lease),
-		cmocka_unit_test(test_killed_during_a_start),
-		cmocka_unit_test(test_killed_during_a_write),
-		cmocka_unit_test(test_killed_within_a_step),
-		cmocka_unit_test(test_who_does_not_go_on),
-		cmocka_unit_test(test_who_was_leaving),
-		cmocka_unit_test(test_an_order_to_leave_stands),
-		cmocka_unit_test(test_who_was_stopped_stays_so),
-		cmocka_unit_test(test_started_between_two_lives),
-		cmocka_unit_test(test_a_place_of_its_own),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,11 +17,10 @@ static struct world *only_there(void)
 	return w;
 }
 
-static void test_has_no_power(void **state)
+TEST(has_no_power)
 {
 	struct world *w = only_there();
 
-	(void)state;
 	power_off(w, 0);
 	assert_true(run_until(w, 5 * USEC_PER_SEC, on_0));
 	assert_int_equal(w->looks[0], 1);
@@ -33,11 +32,10 @@ static void test_has_no_power(void **state)
 }
 
 /* Its power comes back after an hour. */
-static void test_again_and_again(void **state)
+TEST(again_and_again)
 {
 	struct world *w = only_there();
 
-	(void)state;
 	w->unable[1] = w->unable[2] = true;
 	power_off(w, 0);
 	run_until(w, 60 * USEC_PER_SEC, NULL);
@@ -49,11 +47,10 @@ static void test_again_and_again(void **state)
 }
 
 /* It is on, and silent: booting, hanging or cut off. Nothing is switched. */
-static void test_is_on(void **state)
+TEST(is_on)
 {
 	struct world *w = only_there();
 
-	(void)state;
 	w->frozen[0] = true;
 	run_until(w, 5 * USEC_PER_SEC, NULL);
 	assert_true(w->looks[0] > 1);
@@ -69,11 +66,10 @@ static void stays_off(struct world *w)
 	world_free(w);
 }
 
-static void test_left(void **state)
+TEST(left)
 {
 	struct world *w = only_there();
 
-	(void)state;
 	leave(w, 0);
 	run_until(w, USEC_PER_SEC, NULL);
 	assert_int_equal(w->looks[0], 0);
@@ -81,9 +77,8 @@ static void test_left(void **state)
 }
 
 /* `fence off` on either node, not only the one that decides. */
-static void test_by_a_person(void **state)
+TEST(by_a_person)
 {
-	(void)state;
 	for (uint8_t by = 1; by <= 2; by++) {
 		struct world *w = only_there();
 		struct core_event e = {.type = CORE_EVENT_FENCED};
@@ -103,22 +98,20 @@ static void test_by_a_person(void **state)
 	}
 }
 
-static void test_maintenance(void **state)
+TEST(maintenance)
 {
 	struct world *w = only_there();
 
-	(void)state;
 	request(w, 1, REQUEST_CLUSTER_SUSPEND, NODE_NONE);
 	run_until(w, USEC_PER_SEC, NULL);
 	power_off(w, 0);
 	stays_off(w);
 }
 
-static void test_left_to_a_person(void **state)
+TEST(left_to_a_person)
 {
 	struct world *w = fence_config(3); /* action = "off" */
 
-	(void)state;
 	w->config.groups[0].n_nodes = 1;
 	fence_boot(w);
 	power_off(w, 0);
@@ -126,30 +119,13 @@ static void test_left_to_a_person(void **state)
 }
 
 /* Who could serve is asked first: an ordinary failover. */
-static void test_is_not_needed(void **state)
+TEST(is_not_needed)
 {
 	struct world *w = fence_world(3);
 
-	(void)state;
 	power_off(w, 0);
 	assert_true(run_until(w, 5 * USEC_PER_SEC, on_1));
 	run_until(w, 5 * USEC_PER_SEC, NULL);
 	assert_int_equal(w->looks[0] + w->seen[EVENT_NODE_NEEDED], 0);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_has_no_power),
-		cmocka_unit_test(test_again_and_again),
-		cmocka_unit_test(test_is_on),
-		cmocka_unit_test(test_left),
-		cmocka_unit_test(test_by_a_person),
-		cmocka_unit_test(test_maintenance),
-		cmocka_unit_test(test_left_to_a_person),
-		cmocka_unit_test(test_is_not_needed),
-	};
-
-	return cmocka_run_group_tests_name("core_rouse", tests, NULL, NULL);
 }

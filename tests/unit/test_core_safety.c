@@ -39,11 +39,10 @@ static uint8_t wanted(const struct world *w, uint8_t node, uint16_t group)
 }
 
 /* P5: what was accepted for a group is kept under its name. */
-static void test_rows_follow_names(void **state)
+TEST(rows_follow_names)
 {
 	struct world *w = world_of_two_groups();
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	request(w, 1, REQUEST_GROUP_STOP, NODE_NONE);
@@ -59,7 +58,7 @@ static void test_rows_follow_names(void **state)
 }
 
 /* The same for nodes: in their own rows, as owner, target and origin of a command. */
-static void test_rows_follow_node_names(void **state)
+TEST(rows_follow_node_names)
 {
 	struct world *w = world_new(3, 0);
 	struct durable_state *d = &w->disk[0];
@@ -67,7 +66,6 @@ static void test_rows_follow_node_names(void **state)
 	struct core_group_info info;
 	struct durable_state out;
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 200000, NULL);
 	assert_int_equal(d->group_intents[0].owner, 0);
@@ -89,11 +87,10 @@ static void test_rows_follow_node_names(void **state)
 }
 
 /* D4: indexes of a node with other object lists mean something else. */
-static void test_rows_of_a_mismatched_node(void **state)
+TEST(rows_of_a_mismatched_node)
 {
 	struct world *w = world_of_two_groups();
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	request(w, 1, REQUEST_GROUP_STOP, NODE_NONE);
@@ -112,11 +109,10 @@ static void test_rows_of_a_mismatched_node(void **state)
 }
 
 /* A view that a misconfigured node makes for itself ends nobody's lease. */
-static void test_mismatched_node_refuses_nobody(void **state)
+TEST(mismatched_node_refuses_nobody)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->dead[2] = true;
 	assert_true(run_until(w, 2000000, on_0));
 	run_until(w, 100000, NULL);
@@ -131,11 +127,10 @@ static void test_mismatched_node_refuses_nobody(void **state)
 }
 
 /* L3: every address of every group before the first program, which is slow to order. */
-static void test_addresses_end_first(void **state)
+TEST(addresses_end_first)
 {
 	struct world *w = world_of_two_groups();
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	w->n_stopped = 0;
@@ -148,11 +143,10 @@ static void test_addresses_end_first(void **state)
 }
 
 /* L3: what cannot be stopped keeps nothing else running when the lease has ended. */
-static void test_stuck_dependent_does_not_hold_the_rest(void **state)
+TEST(stuck_dependent_does_not_hold_the_rest)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->stuck[0] = 2; /* resource 1 depends on resource 0 */
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
@@ -175,12 +169,11 @@ static void test_stuck_dependent_does_not_hold_the_rest(void **state)
 }
 
 /* Q2: the node was turned on again; not the coordinator, but a member of its view has heard it. */
-static void test_fencing_of_a_former_incarnation(void **state)
+TEST(fencing_of_a_former_incarnation)
 {
 	struct world *w = world_new(3, 0);
 	struct core_event fenced = {.type = CORE_EVENT_FENCED};
 
-	(void)state;
 	w->config.lease_us = 200000;
 	for (uint8_t i = 0; i < 3; i++)
 		boot(w, i);
@@ -205,11 +198,10 @@ static void test_fencing_of_a_former_incarnation(void **state)
 }
 
 /* Q3: the same for a node that left in good order and came back where the coordinator is deaf. */
-static void test_leaving_of_a_former_incarnation(void **state)
+TEST(leaving_of_a_former_incarnation)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->config.lease_us = 200000;
 	for (uint8_t i = 0; i < 3; i++)
 		boot(w, i);
@@ -231,13 +223,12 @@ static void test_leaving_of_a_former_incarnation(void **state)
 }
 
 /* Q4: a lease that ran out does not end what could not be stopped. */
-static void test_stop_failure_of_an_absent_node(void **state)
+TEST(stop_failure_of_an_absent_node)
 {
 	struct world *w = world_new(3, 0);
 	struct core_event fenced = {.type = CORE_EVENT_FENCED};
 	struct core_group_info info;
 
-	(void)state;
 	assert_true(run_until(w, 500000, on_0));
 	run_until(w, 100000, NULL);
 	w->fail_stop[0] = true;
@@ -322,11 +313,10 @@ static struct world *overtaken(uint8_t heir)
 }
 
 /* Node 2 has promised the newer view, and starts nothing by a row of the older one (G1). */
-static void test_overtaken_gives_to_another(void **state)
+TEST(overtaken_gives_to_another)
 {
 	struct world *w = overtaken(2);
 
-	(void)state;
 	w->starts = 0;
 	run_until(w, 20000, NULL);
 	assert_int_equal(w->starts, 0);
@@ -337,11 +327,10 @@ static void test_overtaken_gives_to_another(void **state)
 }
 
 /* Node 0 takes it itself: so nobody in the newer view gets it without a proof for node 0 (G3). */
-static void test_overtaken_gives_to_itself(void **state)
+TEST(overtaken_gives_to_itself)
 {
 	struct world *w = overtaken(0);
 
-	(void)state;
 	assert_true(w->running[0][0]);
 	run_until(w, 1000000, NULL);
 	assert_true(w->running[0][0]);
@@ -362,13 +351,12 @@ static bool two_proposes(const struct world *w)
  * It proposes the next one itself, so the others hear of that before they hear that the first one
  * came to nothing.
  */
-static void test_left_out_for_nothing(void **state)
+TEST(left_out_for_nothing)
 {
 	struct world *w = world_new(4, 0);
 	struct core_config *c = &w->config;
 	unsigned int expired;
 
-	(void)state;
 	c->interval_us = 3000;
 	c->timeout_us = 30000;
 	c->lease_us = 36000;
@@ -396,11 +384,10 @@ static void test_left_out_for_nothing(void **state)
 }
 
 /* Each silence warns, not just the first one. */
-static void test_every_late_beat_warns(void **state)
+TEST(every_late_beat_warns)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->config.timeout_us = 35000; /* late: 28 ms */
 	for (uint8_t i = 0; i < 3; i++)
 		boot(w, i);
@@ -415,24 +402,4 @@ static void test_every_late_beat_warns(void **state)
 		assert_in_range(w->seen[EVENT_NODE_LATE], i, i);
 	}
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_rows_follow_names),
-		cmocka_unit_test(test_rows_follow_node_names),
-		cmocka_unit_test(test_rows_of_a_mismatched_node),
-		cmocka_unit_test(test_mismatched_node_refuses_nobody),
-		cmocka_unit_test(test_addresses_end_first),
-		cmocka_unit_test(test_stuck_dependent_does_not_hold_the_rest),
-		cmocka_unit_test(test_fencing_of_a_former_incarnation),
-		cmocka_unit_test(test_leaving_of_a_former_incarnation),
-		cmocka_unit_test(test_stop_failure_of_an_absent_node),
-		cmocka_unit_test(test_overtaken_gives_to_another),
-		cmocka_unit_test(test_overtaken_gives_to_itself),
-		cmocka_unit_test(test_left_out_for_nothing),
-		cmocka_unit_test(test_every_late_beat_warns),
-	};
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -313,12 +313,11 @@ static void come_back(struct sites *s, int site)
 
 /* ---- with etcd ---- */
 
-static void test_nobody_is_active_at_first(void **state)
+TEST(nobody_is_active_at_first)
 {
 	struct sites *s = sites_new(true, 40000);
 	struct core_group_info info;
 
-	(void)state;
 	run(s, 3 * SECOND_US);
 	assert_int_equal(serving(s), -1);
 	core_group_info(s->w[0]->core[0], 0, s->w[0]->now, &info);
@@ -340,17 +339,15 @@ static void switch_in_order(bool record)
 	sites_free(s);
 }
 
-static void test_switch(void **state)
+TEST(switch)
 {
-	(void)state;
 	switch_in_order(true);
 }
 
-static void test_lost_site(void **state)
+TEST(lost_site)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->apart = true;
 	lose(s, 0);
 	run(s, 20 * SECOND_US);
@@ -366,11 +363,10 @@ static void test_lost_site(void **state)
 	sites_free(s);
 }
 
-static void test_failover(void **state)
+TEST(failover)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->apart = s->fails_over = true;
 	lose(s, 0);
 	comes_to(s, 1, 2 * SECOND_US);
@@ -380,11 +376,10 @@ static void test_failover(void **state)
 }
 
 /* The record is not renewed: the site stops before another one could begin, and begins again. */
-static void test_etcd_lost(void **state)
+TEST(etcd_lost)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->fails_over = s->silent = true;
 	s->down = true;
 	stays_at(s, 0, LEASE_US / 2);
@@ -403,11 +398,10 @@ static void test_etcd_lost(void **state)
 
 /* ---- without etcd, by the word of the other site (rule Z12) ---- */
 
-static void test_by_word(void **state)
+TEST(by_word)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->down = s->fails_over = true;
 	stays_at(s, 0, 5 * SECOND_US);
 	assert_true(look(s, 0, 0).by_word);
@@ -425,11 +419,10 @@ static void test_by_word(void **state)
 }
 
 /* Without that word it stops, and has it again with it; a new life needs somebody who says so. */
-static void test_word_is_lost(void **state)
+TEST(word_is_lost)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->down = true;
 	stays_at(s, 0, SECOND_US);
 	s->apart = true;
@@ -451,11 +444,10 @@ static void test_word_is_lost(void **state)
 
 /* etcd answers the passive site alone, whose nodes fail one by one and all at once: what they have
  * promised stays true. Then the sites lose each other, and it takes over. */
-static void test_word_is_kept(void **state)
+TEST(word_is_kept)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->fails_over = s->cut[0][0] = s->cut[0][1] = true;
 	stays_at(s, 0, 5 * SECOND_US);
 	power_off(s->w[1], 1);
@@ -481,11 +473,10 @@ static void test_word_is_kept(void **state)
 
 /* The passive site begins to be active, and just then one of its members, that has not heard of it,
  * is asked. */
-static void test_word_of_one(void **state)
+TEST(word_of_one)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->fails_over = s->silent = s->cut[0][0] = s->cut[0][1] = true;
 	comes_to(s, -1, 2 * LEASE_US);
 	while (look(s, 1, 0).role == SITE_PASSIVE) {
@@ -502,12 +493,11 @@ static void test_word_of_one(void **state)
 }
 
 /* It counts from when it was asked for, less what goes on here without an agent. */
-static void test_late_word(void **state)
+TEST(late_word)
 {
 	struct sites *s = with_first(true);
 	struct core_event e = {.type = CORE_EVENT_SITE_WORD};
 
-	(void)state;
 	s->silent = s->down = true;
 	run(s, LEASE_US / 2);
 	e.site_word = (struct site_word){.term = look(s, 1, 0).term,
@@ -525,11 +515,10 @@ static void test_late_word(void **state)
 	sites_free(s);
 }
 
-static void test_site_cut_off(void **state)
+TEST(site_cut_off)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->apart = s->fails_over = true;
 	s->cut[0][0] = s->cut[0][1] = true;
 	comes_to(s, 1, 3 * SECOND_US);
@@ -540,11 +529,10 @@ static void test_site_cut_off(void **state)
 }
 
 /* One node that reaches etcd is enough. */
-static void test_one_node_reaches_it(void **state)
+TEST(one_node_reaches_it)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->fails_over = true;
 	s->cut[0][0] = true;
 	stays_at(s, 0, 3 * SECOND_US);
@@ -555,11 +543,10 @@ static void test_one_node_reaches_it(void **state)
 }
 
 /* It says 500 and has done it all the same. */
-static void test_done_but_not_said(void **state)
+TEST(done_but_not_said)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->mute[0] = true;
 	assert_int_equal(order(s, 0, REQUEST_SITE_DEMOTE, false), ANSWER_ACCEPTED);
 	comes_to(s, 1, SECOND_US);
@@ -570,11 +557,10 @@ static void test_done_but_not_said(void **state)
 	sites_free(s);
 }
 
-static void test_restored(void **state)
+TEST(restored)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->backup = s->record;
 	assert_int_equal(order(s, 0, REQUEST_SITE_DEMOTE, false), ANSWER_ACCEPTED);
 	comes_to(s, 1, SECOND_US);
@@ -591,11 +577,10 @@ static void test_restored(void **state)
 	sites_free(s);
 }
 
-static void test_undone(void **state)
+TEST(undone)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->incomplete = true;
 	run(s, SECOND_US);
 	assert_int_equal(order(s, 0, REQUEST_SITE_DEMOTE, false), ANSWER_ACCEPTED);
@@ -611,11 +596,10 @@ static void test_undone(void **state)
  * A member does not hear that its site has given the role away, while its right goes on and seems
  * to need another renewal.
  */
-static void test_member_behind(void **state)
+TEST(member_behind)
 {
 	struct sites *s = with_first_of(true, 2 * LEASE_US);
 
-	(void)state;
 	s->incomplete = true;
 	run(s, LEASE_US);
 	assert_int_equal(order(s, 0, REQUEST_SITE_DEMOTE, false), ANSWER_ACCEPTED);
@@ -633,11 +617,10 @@ static void test_member_behind(void **state)
 }
 
 /* What was never given away is back at once, whether etcd answers who decides or not. */
-static void test_taken_back(void **state)
+TEST(taken_back)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->incomplete = true;
 	run(s, LEASE_US);
 	assert_int_equal(order(s, 0, REQUEST_SITE_DEMOTE, false), ANSWER_ACCEPTED);
@@ -654,11 +637,10 @@ static void test_taken_back(void **state)
 }
 
 /* The other site is lost just when it was given the role. */
-static void test_not_begun(void **state)
+TEST(not_begun)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->cut[1][0] = s->cut[1][1] = true;
 	assert_int_equal(order(s, 0, REQUEST_SITE_DEMOTE, false), ANSWER_ACCEPTED);
 	run(s, SECOND_US);
@@ -676,11 +658,10 @@ static void test_not_begun(void **state)
 }
 
 /* Whoever orders the second one right after the first one was done wants a switch, and gets one. */
-static void test_two_orders(void **state)
+TEST(two_orders)
 {
 	struct sites *s = sites_new(true, 40000);
 
-	(void)state;
 	run(s, 2 * SECOND_US);
 	s->apart = true;
 	assert_int_equal(order(s, 0, REQUEST_SITE_PROMOTE, false), ANSWER_ACCEPTED);
@@ -692,11 +673,10 @@ static void test_two_orders(void **state)
 }
 
 /* The site that holds the right writes it anew; until then nobody else knows anything. */
-static void test_edited(void **state)
+TEST(edited)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->record.site.term = 0;
 	s->record.site.revision++;
 	s->record.active = -1;
@@ -713,12 +693,11 @@ static void test_edited(void **state)
 }
 
 /* Somebody has started a copy of the whole cluster elsewhere: its record says that it is active. */
-static void test_copy(void **state)
+TEST(copy)
 {
 	struct sites *s = with_first(true);
 	bool seen = false;
 
-	(void)state;
 	boot_site(s, 2, true, 40000);
 	for (uint8_t i = 0; i < 2; i++) {
 		s->w[2]->disk[i] = s->w[0]->disk[i];
@@ -739,11 +718,10 @@ static void test_copy(void **state)
 }
 
 /* What stops could start nowhere: a node is away, and no device can show that it is off. */
-static void test_unproven(void **state)
+TEST(unproven)
 {
 	struct sites *s = calloc(1, sizeof *s);
 
-	(void)state;
 	assert_non_null(s);
 	s->record.active = -1;
 	boot_site(s, 0, true, 40000);
@@ -762,17 +740,15 @@ static void test_unproven(void **state)
 
 /* ---- without etcd ---- */
 
-static void test_direct_switch(void **state)
+TEST(direct_switch)
 {
-	(void)state;
 	switch_in_order(false);
 }
 
-static void test_direct_lost_site(void **state)
+TEST(direct_lost_site)
 {
 	struct sites *s = with_first(false);
 
-	(void)state;
 	s->fails_over = true;
 	assert_int_equal(order(s, 1, REQUEST_SITE_PROMOTE, true), ANSWER_TARGET_UP);
 	s->apart = true;
@@ -789,11 +765,10 @@ static void test_direct_lost_site(void **state)
 }
 
 /* One wrong number is enough to end all switches, since they only grow: it is not taken. */
-static void test_wrong_number(void **state)
+TEST(wrong_number)
 {
 	struct sites *s = with_first(false);
 
-	(void)state;
 	s->lie[1] = UINT32_MAX / 2;
 	stays_at(s, 0, SECOND_US);
 	assert_true(look(s, 0, 0).far);
@@ -809,11 +784,10 @@ static void test_wrong_number(void **state)
 }
 
 /* The same by the record, which the other site can seal, too. */
-static void test_wrong_record(void **state)
+TEST(wrong_record)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->record.site.term = UINT32_MAX / 2;
 	s->record.site.revision++;
 	s->record.active = 1;
@@ -843,11 +817,10 @@ static void pair(struct sites *s, bool paired)
 /* Who is paired anew begins afresh; and if both were active before, one of them stays. */
 /* Its configuration names another etcd, which works: by mistake, or before that of the other site
  * does. Nobody renews the record there; but the other site hears who is active. */
-static void test_two_records(void **state)
+TEST(two_records)
 {
 	struct sites *s = with_first(true);
 
-	(void)state;
 	s->fails_over = true;
 	s->second.active = -1;
 	s->strays = 1;
@@ -858,11 +831,10 @@ static void test_two_records(void **state)
 	sites_free(s);
 }
 
-static void test_paired_anew(void **state)
+TEST(paired_anew)
 {
 	struct sites *s = with_first(false);
 
-	(void)state;
 	for (int i = 0; i < 4; i++) {
 		assert_int_equal(order(s, i % 2, REQUEST_SITE_DEMOTE, false), ANSWER_ACCEPTED);
 		comes_to(s, 1 - i % 2, SECOND_US);
@@ -877,40 +849,4 @@ static void test_paired_anew(void **state)
 	s->apart = false;
 	stays_at(s, 0, SECOND_US);
 	sites_free(s);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_nobody_is_active_at_first),
-		cmocka_unit_test(test_switch),
-		cmocka_unit_test(test_lost_site),
-		cmocka_unit_test(test_failover),
-		cmocka_unit_test(test_etcd_lost),
-		cmocka_unit_test(test_by_word),
-		cmocka_unit_test(test_word_is_lost),
-		cmocka_unit_test(test_word_is_kept),
-		cmocka_unit_test(test_word_of_one),
-		cmocka_unit_test(test_late_word),
-		cmocka_unit_test(test_site_cut_off),
-		cmocka_unit_test(test_one_node_reaches_it),
-		cmocka_unit_test(test_done_but_not_said),
-		cmocka_unit_test(test_restored),
-		cmocka_unit_test(test_undone),
-		cmocka_unit_test(test_member_behind),
-		cmocka_unit_test(test_taken_back),
-		cmocka_unit_test(test_not_begun),
-		cmocka_unit_test(test_two_orders),
-		cmocka_unit_test(test_edited),
-		cmocka_unit_test(test_copy),
-		cmocka_unit_test(test_unproven),
-		cmocka_unit_test(test_direct_switch),
-		cmocka_unit_test(test_direct_lost_site),
-		cmocka_unit_test(test_wrong_number),
-		cmocka_unit_test(test_wrong_record),
-		cmocka_unit_test(test_two_records),
-		cmocka_unit_test(test_paired_anew),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

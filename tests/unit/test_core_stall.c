@@ -20,11 +20,10 @@ static bool said_stalled(const struct world *w)
 	return w->seen[EVENT_NODE_STALLED] != 0;
 }
 
-static void test_paths(void **state)
+TEST(paths)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	kernel_path(w, 5 * USEC_PER_SEC);
 	w->kernels->off[2] = true;
 	run_until(w, 3 * USEC_PER_SEC, NULL);
@@ -50,12 +49,11 @@ static void test_paths(void **state)
 	world_free(w);
 }
 
-static void test_stalled_owner_keeps_all(void **state)
+TEST(stalled_owner_keeps_all)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 	uint64_t epoch = self_of(w, 1).view.epoch;
 
-	(void)state;
 	w->frozen[0] = true;
 	assert_true(run_until(w, 60 * MS, said_stalled));
 	assert_int_equal(w->last[EVENT_NODE_STALLED].node, 0);
@@ -84,9 +82,8 @@ static void test_stalled_owner_keeps_all(void **state)
 }
 
 /* Not just by the next beat or answer. */
-static void test_stall_expires_in_time(void **state)
+TEST(stall_expires_in_time)
 {
-	(void)state;
 	for (uint64_t phase = 0; phase < 10 * MS; phase += 1300) {
 		struct world *w = world_of(3, 0, 300 * MS);
 
@@ -99,13 +96,12 @@ static void test_stall_expires_in_time(void **state)
 }
 
 /* At the limit, by the word of its kernel; and while its lease goes on nobody else has one. */
-static void test_stall_expires(void **state)
+TEST(stall_expires)
 {
 	struct world *w = world_of(3, 0, 300 * MS);
 	ha_time since = w->now;
 	uint64_t us;
 
-	(void)state;
 	w->frozen[0] = true;
 	assert_true(run_until(w, USEC_PER_SEC, said_expired));
 	us = ha_time_since(w->now, since);
@@ -148,12 +144,11 @@ static bool said_proof(const struct world *w)
 }
 
 /* Rule Q6: its kernel says that it answers for nothing, so nobody waits for a lease to run out. */
-static void test_dark(void **state)
+TEST(dark)
 {
 	struct world *w = world_of_addresses();
 	ha_time since = w->now;
 
-	(void)state;
 	w->frozen[0] = true;
 	w->kernels->gone[0] = true;
 	while (holds(w, 0)) {
@@ -171,13 +166,12 @@ static void test_dark(void **state)
 }
 
 /* What the agent had yet to tell of its lease, when it stopped, changes nothing (K5). */
-static void test_dark_before_the_word(void **state)
+TEST(dark_before_the_word)
 {
 	struct world *w = world_of_addresses();
 	struct kernel_state *s = &w->kernels->node[0];
 	__u64 word = s->word, installed = s->installed;
 
-	(void)state;
 	w->frozen[0] = true;
 	assert_true(run_until(w, USEC_PER_SEC, said_proof));
 	lease_set_word(s, lease_generation(word) + 2, w->now.us + USEC_PER_SEC, installed,
@@ -187,9 +181,8 @@ static void test_dark_before_the_word(void **state)
 }
 
 /* Rule Q6 is about addresses that a kernel lets nobody reach, and that have not failed to stop. */
-static void test_not_dark(void **state)
+TEST(not_dark)
 {
-	(void)state;
 	for (int what = 0; what < 3; what++) {
 		struct world *w = world_of_addresses();
 		struct core_event e = {.type = CORE_EVENT_OBSTACLE};
@@ -210,11 +203,10 @@ static void test_not_dark(void **state)
 }
 
 /* Cut off as well: nobody refuses, and the lease just ends. */
-static void test_wakes_with_a_lease_that_lapsed(void **state)
+TEST(wakes_with_a_lease_that_lapsed)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 
-	(void)state;
 	w->frozen[0] = true;
 	run_until(w, 500 * MS, NULL);
 	assert_true(holds(w, 0));
@@ -250,9 +242,8 @@ static uint64_t time_to_silence(bool kernel, uint64_t phase_us)
 }
 
 /* A node that is gone with its kernel is found as fast as without a kernel path. */
-static void test_cut_is_found_as_before(void **state)
+TEST(cut_is_found_as_before)
 {
-	(void)state;
 	for (uint64_t phase = 0; phase < 10 * MS; phase += 700)
 		assert_int_equal(time_to_silence(true, phase), time_to_silence(false, phase));
 }
@@ -264,9 +255,8 @@ static void end_lease(struct kernels *k, uint8_t i)
 }
 
 /* Its beats alone are lost, or its agent has ended, or another one is there: not stalled. */
-static void test_what_is_not_a_stall(void **state)
+TEST(what_is_not_a_stall)
 {
-	(void)state;
 	for (int what = 0; what < 4; what++) {
 		struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 
@@ -291,9 +281,8 @@ static void test_what_is_not_a_stall(void **state)
 }
 
 /* The kernel of a stalled node falls silent too, or its agent ends. */
-static void test_stall_that_ends_badly(void **state)
+TEST(stall_that_ends_badly)
 {
-	(void)state;
 	for (int ends = 0; ends < 2; ends++) {
 		struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 
@@ -312,11 +301,10 @@ static void test_stall_that_ends_badly(void **state)
 }
 
 /* It has left, and said so: that its agent does nothing then is no news. */
-static void test_who_left_is_not_stalled(void **state)
+TEST(who_left_is_not_stalled)
 {
 	struct world *w = world_of(2, 0, 10 * USEC_PER_SEC);
 
-	(void)state;
 	w->force = true;
 	request(w, 0, REQUEST_NODE_STOP, 1);
 	while (self_of(w, 1).mode != NODE_MODE_STOPPED)
@@ -331,11 +319,10 @@ static void test_who_left_is_not_stalled(void **state)
 }
 
 /* Another agent of the node is a restart, not the end of a stall. */
-static void test_stalled_and_restarted(void **state)
+TEST(stalled_and_restarted)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 
-	(void)state;
 	w->frozen[1] = true;
 	run_until(w, 300 * MS, NULL);
 	assert_int_equal(peer(w, 0, 1).state, PEER_STALLED);
@@ -349,11 +336,10 @@ static void test_stalled_and_restarted(void **state)
 }
 
 /* Only a beat makes a silent one heard: not that it stalls as well. */
-static void test_silent_and_then_stalled(void **state)
+TEST(silent_and_then_stalled)
 {
 	struct world *w = world_of(2, 0, 10 * USEC_PER_SEC);
 
-	(void)state;
 	w->lose[0][1] = true;
 	assert_true(run_until(w, 45 * MS, said_silent));
 	w->frozen[0] = true;
@@ -366,12 +352,11 @@ static void test_silent_and_then_stalled(void **state)
 }
 
 /* Nor does a timeout that grows wake a stalled one. */
-static void test_longer_timeout_of_a_stalled_one(void **state)
+TEST(longer_timeout_of_a_stalled_one)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 	struct core *core;
 
-	(void)state;
 	w->frozen[0] = true;
 	assert_true(run_until(w, 60 * MS, said_stalled));
 	run_until(w, 0, NULL);
@@ -392,11 +377,10 @@ static void test_longer_timeout_of_a_stalled_one(void **state)
  * It goes on now and then, and its beats are lost: for the stall timeout it is taken for one that
  * has yet to be heard, and not for ever.
  */
-static void test_stalled_again_and_again(void **state)
+TEST(stalled_again_and_again)
 {
 	struct world *w = world_of(3, 0, 300 * MS);
 
-	(void)state;
 	w->frozen[1] = true;
 	run_until(w, 40 * MS, NULL);
 	assert_int_equal(peer(w, 0, 1).state, PEER_STALLED);
@@ -414,11 +398,10 @@ static void test_stalled_again_and_again(void **state)
 }
 
 /* It goes on for good, and nothing comes of it. */
-static void test_stalled_and_then_not_heard(void **state)
+TEST(stalled_and_then_not_heard)
 {
 	struct world *w = world_of(3, 0, 10 * USEC_PER_SEC);
 
-	(void)state;
 	w->frozen[1] = true;
 	run_until(w, 500 * MS, NULL);
 	w->lose[1][0] = w->lose[1][2] = true;
@@ -431,11 +414,10 @@ static void test_stalled_and_then_not_heard(void **state)
 }
 
 /* One that is in no view is not waited for. */
-static void test_only_members_are_stalled(void **state)
+TEST(only_members_are_stalled)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	kernel_path(w, 60 * USEC_PER_SEC);
 	w->lose[2][1] = w->lose[1][2] = true; /* keeps 2 out of the view */
 	assert_true(run_until(w, 5 * USEC_PER_SEC, on_0));
@@ -449,11 +431,10 @@ static void test_only_members_are_stalled(void **state)
 }
 
 /* This agent did not run: neither the age nor the silence of others grows by that (D3). */
-static void test_own_stall_judges_nobody(void **state)
+TEST(own_stall_judges_nobody)
 {
 	struct world *w = world_of(3, 0, 2 * USEC_PER_SEC);
 
-	(void)state;
 	w->frozen[0] = true;
 	run_until(w, 500 * MS, NULL);
 	w->frozen[1] = true;
@@ -468,12 +449,11 @@ static void test_own_stall_judges_nobody(void **state)
 	world_free(w);
 }
 
-static void test_limits_of_the_stall_timeout(void **state)
+TEST(limits_of_the_stall_timeout)
 {
 	struct world *w = world_new(2, 0);
 	struct core *core;
 
-	(void)state;
 	w->config.stall_timeout_us = w->config.timeout_us - 1;
 	assert_int_equal(core_new(&w->config, NULL, NULL, w->now, &core), -22);
 	w->config.stall_timeout_us = UINT64_MAX / 4;
@@ -485,11 +465,10 @@ static void test_limits_of_the_stall_timeout(void **state)
 }
 
 /* With none it counts as failed at once, as before the kernel path. */
-static void test_no_stall_timeout(void **state)
+TEST(no_stall_timeout)
 {
 	struct world *w = world_of(3, 0, 0);
 
-	(void)state;
 	w->frozen[0] = true;
 	assert_true(run_until(w, 45 * MS, said_silent));
 	assert_int_equal(w->seen[EVENT_NODE_STALLED], 0);
@@ -499,11 +478,10 @@ static void test_no_stall_timeout(void **state)
 /* ---- what waits for a stalled one ---- */
 
 /* Who leaves does not wait for the word of one that cannot say it. */
-static void test_leaving_while_one_is_stalled(void **state)
+TEST(leaving_while_one_is_stalled)
 {
 	struct world *w = world_of(3, 0, 60 * USEC_PER_SEC);
 
-	(void)state;
 	w->frozen[2] = true;
 	run_until(w, 200 * MS, NULL);
 	step(w, 1, &(struct core_event){.type = CORE_EVENT_LEAVE});
@@ -513,9 +491,8 @@ static void test_leaving_while_one_is_stalled(void **state)
 }
 
 /* Rule F2: a stalled one is nobody to leave a group to. */
-static void test_final_action_while_one_is_stalled(void **state)
+TEST(final_action_while_one_is_stalled)
 {
-	(void)state;
 	for (int stalled = 0; stalled < 2; stalled++) {
 		struct world *w = world_new(3, 1);
 		struct core_event e = {.type = CORE_EVENT_MONITOR};
@@ -539,11 +516,10 @@ static void test_final_action_while_one_is_stalled(void **state)
 	}
 }
 
-static void test_no_group_goes_to_a_stalled_node(void **state)
+TEST(no_group_goes_to_a_stalled_node)
 {
 	struct world *w = world_of(3, 0, 2 * USEC_PER_SEC);
 
-	(void)state;
 	w->frozen[1] = true;
 	run_until(w, 200 * MS, NULL);
 	/* a command that needs everybody's word waits for it, and the group goes on meanwhile */
@@ -567,11 +543,10 @@ static void test_no_group_goes_to_a_stalled_node(void **state)
 }
 
 /* A third one that does not respond is no reason to have a service down: it stays meanwhile. */
-static void test_orders_wait_for_a_stalled_one(void **state)
+TEST(orders_wait_for_a_stalled_one)
 {
 	static const uint8_t orders[][2] = {{REQUEST_GROUP_MOVE, 1}, {REQUEST_NODE_STOP, 0}};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof orders / sizeof *orders; i++) {
 		struct world *w = world_of(3, 0, 600 * MS);
 
@@ -588,11 +563,10 @@ static void test_orders_wait_for_a_stalled_one(void **state)
 }
 
 /* The only place left is stalled: that is why. */
-static void test_block_of_the_only_place(void **state)
+TEST(block_of_the_only_place)
 {
 	struct world *w = world_of(3, 1, 60 * USEC_PER_SEC);
 
-	(void)state;
 	request(w, 0, REQUEST_GROUP_STOP, NODE_NONE);
 	run_until(w, 300 * MS, NULL);
 	assert_int_equal(owner(w), -1);
@@ -608,11 +582,10 @@ static void test_block_of_the_only_place(void **state)
 }
 
 /* A better node is fit again, and another one is stalled: nothing is taken away for that. */
-static void test_no_failback_while_one_is_stalled(void **state)
+TEST(no_failback_while_one_is_stalled)
 {
 	struct world *w = world_new(3, 0);
 
-	(void)state;
 	w->config.groups[0].failback = true;
 	kernel_path(w, 60 * USEC_PER_SEC);
 	assert_true(run_until(w, 5 * USEC_PER_SEC, on_0));
@@ -632,39 +605,4 @@ static void test_no_failback_while_one_is_stalled(void **state)
 	thaw(w, 2);
 	assert_true(run_until(w, 500 * MS, on_0));
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_paths),
-		cmocka_unit_test(test_stalled_owner_keeps_all),
-		cmocka_unit_test(test_stall_expires_in_time),
-		cmocka_unit_test(test_stall_expires),
-		cmocka_unit_test(test_dark),
-		cmocka_unit_test(test_dark_before_the_word),
-		cmocka_unit_test(test_not_dark),
-		cmocka_unit_test(test_wakes_with_a_lease_that_lapsed),
-		cmocka_unit_test(test_cut_is_found_as_before),
-		cmocka_unit_test(test_what_is_not_a_stall),
-		cmocka_unit_test(test_stall_that_ends_badly),
-		cmocka_unit_test(test_who_left_is_not_stalled),
-		cmocka_unit_test(test_stalled_and_restarted),
-		cmocka_unit_test(test_silent_and_then_stalled),
-		cmocka_unit_test(test_longer_timeout_of_a_stalled_one),
-		cmocka_unit_test(test_stalled_again_and_again),
-		cmocka_unit_test(test_stalled_and_then_not_heard),
-		cmocka_unit_test(test_only_members_are_stalled),
-		cmocka_unit_test(test_own_stall_judges_nobody),
-		cmocka_unit_test(test_limits_of_the_stall_timeout),
-		cmocka_unit_test(test_no_stall_timeout),
-		cmocka_unit_test(test_leaving_while_one_is_stalled),
-		cmocka_unit_test(test_final_action_while_one_is_stalled),
-		cmocka_unit_test(test_no_group_goes_to_a_stalled_node),
-		cmocka_unit_test(test_orders_wait_for_a_stalled_one),
-		cmocka_unit_test(test_block_of_the_only_place),
-		cmocka_unit_test(test_no_failback_while_one_is_stalled),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

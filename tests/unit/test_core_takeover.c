@@ -91,9 +91,8 @@ static struct cluster_intent row(const struct world *w, uint8_t node)
 }
 
 /* Nobody is lost: nothing moves, nobody is switched off, and in the end only the new one counts. */
-static void test_both_stay(void **state)
+TEST(both_stay)
 {
-	(void)state;
 	for (int t = TAKEOVER_FENCE; t <= TAKEOVER_LEASE; t++) {
 		struct world *w = started((enum takeover)t);
 		struct core_config next = agreed(w);
@@ -121,12 +120,11 @@ static bool is_applied_by_0(const struct world *w)
 }
 
 /* The coordinator goes by it, and his word that it was accepted is lost: that is word enough. */
-static void test_answer_is_lost(void **state)
+TEST(answer_is_lost)
 {
 	struct world *w = started(TAKEOVER_LEASE);
 	struct core_config next = by(&w->config, TAKEOVER_FENCE);
 
-	(void)state;
 	next.config_hash = next.safety_hash = HASH_NEW;
 	for (uint8_t i = 0; i < 2; i++)
 		get_ready(w, i);
@@ -149,9 +147,8 @@ static void test_answer_is_lost(void **state)
  * Whoever is left switches the other one off and takes its group over, whichever configuration
  * either goes by.
  */
-static void test_one_is_lost(void **state)
+TEST(one_is_lost)
 {
-	(void)state;
 	for (unsigned int i = 0; i < 4; i++) {
 		struct world *w = started(i & 1 ? TAKEOVER_FENCE : TAKEOVER_LEASE);
 		struct core_config next = agreed(w);
@@ -176,12 +173,11 @@ static void test_one_is_lost(void **state)
  * J3: a half has gone on by the quorum disk, and may do so again by the former configuration. So
  * the next one is not applied before the other half surely runs nothing.
  */
-static void test_who_does_not_know_is_out(void **state)
+TEST(who_does_not_know_is_out)
 {
 	struct world *w = fence_config(2);
 	struct core_event e = {.type = CORE_EVENT_FENCED};
 
-	(void)state;
 	w->config.fence_tie = false;
 	w->config.disk_timeout_us = w->config.stall_timeout_us = 100 * MS;
 	w->config.interval_us = 5 * MS;
@@ -209,12 +205,11 @@ static void test_who_does_not_know_is_out(void **state)
 }
 
 /* What cannot follow what while groups run. */
-static void test_refused(void **state)
+TEST(refused)
 {
 	struct world *w = started(TAKEOVER_FENCE);
 	struct core_config next = by(&w->config, TAKEOVER_LEASE);
 
-	(void)state;
 	next.self = 0;
 	next.safety_hash = next.config_hash = HASH_NEW;
 	assert_int_equal(core_regroups(w->core[0], &next), 1);
@@ -228,17 +223,4 @@ static void test_refused(void **state)
 	next.disk_timeout_us = next.timeout_us;
 	assert_int_equal(core_regroups(w->core[0], &next), -EINVAL);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_both_stay),
-		cmocka_unit_test(test_answer_is_lost),
-		cmocka_unit_test(test_one_is_lost),
-		cmocka_unit_test(test_refused),
-		cmocka_unit_test(test_who_does_not_know_is_out),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

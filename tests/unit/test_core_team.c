@@ -60,11 +60,10 @@ static void assert_order(struct world *w)
 	w->n_stopped = 0;
 }
 
-static void test_moves(void **state)
+TEST(moves)
 {
 	struct world *w = started();
 
-	(void)state;
 	assert_both(w, 0);
 	assert_int_equal(command(w, 1, REQUEST_GROUP_MOVE, 1, 0), ANSWER_ACCEPTED);
 	run_until(w, SECOND, NULL);
@@ -83,11 +82,10 @@ static void test_moves(void **state)
 }
 
 /* A rule keeps the two apart: who runs is not moved from node to node for who cannot. */
-static void test_kept_apart(void **state)
+TEST(kept_apart)
 {
 	struct world *w = team();
 
-	(void)state;
 	w->config.n_exclusions = 1;
 	w->config.exclusions[0] =
 		(struct core_exclusion_config){.absolute = true, .groups = {1 << 0 | 1 << 1}};
@@ -101,14 +99,13 @@ static void test_kept_apart(void **state)
 }
 
 /* A gate that fails wherever the follower runs moves the other one ever more rarely. */
-static void test_gate_that_never_stays_well(void **state)
+TEST(gate_that_never_stays_well)
 {
 	struct world *w = team();
 	struct core_monitor_config *m = add_monitor(w);
 	unsigned int moves = 0;
 	int at = 0;
 
-	(void)state;
 	m->gate = true;
 	m->gated = 1;
 	for (uint8_t i = 0; i < w->n; i++)
@@ -126,11 +123,10 @@ static void test_gate_that_never_stays_well(void **state)
 	world_free(w);
 }
 
-static void test_failover_and_failback(void **state)
+TEST(failover_and_failback)
 {
 	struct world *w = team();
 
-	(void)state;
 	w->config.groups[0].failback = true;
 	start_all(w);
 	w->dead[0] = true;
@@ -149,11 +145,10 @@ static void test_failover_and_failback(void **state)
 	world_free(w);
 }
 
-static void test_stop_and_start(void **state)
+TEST(stop_and_start)
 {
 	struct world *w = started();
 
-	(void)state;
 	assert_int_equal(command(w, 1, REQUEST_GROUP_STOP, NODE_NONE, 0), ANSWER_ACCEPTED);
 	run_until(w, SECOND, NULL);
 	assert_order(w);
@@ -182,11 +177,10 @@ static void tell_ready(struct world *w, uint64_t hash)
 }
 
 /* Rule C7: in the order of any other stop, and back to where they were. */
-static void test_pause(void **state)
+TEST(pause)
 {
 	struct world *w = started();
 
-	(void)state;
 	command(w, 1, REQUEST_GROUP_MOVE, 1, 0);
 	run_until(w, SECOND, NULL);
 	assert_both(w, 1);
@@ -211,11 +205,10 @@ static void test_pause(void **state)
 	world_free(w);
 }
 
-static void test_follower_fails(void **state)
+TEST(follower_fails)
 {
 	struct world *w = started();
 
-	(void)state;
 	w->broken[0] = w->broken[1] = 1U << 2;
 	struct core_event e = {.type = CORE_EVENT_RESOURCE_LOST, .resource_lost.resource = 2};
 	w->running[0][2] = false;
@@ -243,12 +236,11 @@ static void test_follower_fails(void **state)
 }
 
 /* Group 0 can be on 1 and 2, group 1 on 0 and 2. */
-static void test_common_node(void **state)
+TEST(common_node)
 {
 	struct world *w = team();
 	struct core_group_config *g = w->config.groups;
 
-	(void)state;
 	g[0].n_nodes = g[1].n_nodes = 2;
 	g[0].nodes[0] = 1;
 	g[0].nodes[1] = g[1].nodes[1] = 2;
@@ -270,11 +262,10 @@ static void test_common_node(void **state)
 	world_free(w);
 }
 
-static void test_can_do_without(void **state)
+TEST(can_do_without)
 {
 	struct world *w = team();
 
-	(void)state;
 	w->config.groups[1].start_wait_continue = true;
 	start_all(w);
 	command(w, 1, REQUEST_GROUP_STOP, NODE_NONE, 0);
@@ -287,11 +278,10 @@ static void test_can_do_without(void **state)
 }
 
 /* Rule G17: the follower does not stop, and need not any more. */
-static void test_later_order(void **state)
+TEST(later_order)
 {
 	struct world *w = started();
 
-	(void)state;
 	w->slow[0] = 1U << 2;
 	assert_int_equal(command(w, 1, REQUEST_GROUP_STOP, NODE_NONE, 0), ANSWER_ACCEPTED);
 	assert_int_equal(look_group(w, 1, 1).intent.owner, NODE_NONE);
@@ -306,11 +296,10 @@ static void test_later_order(void **state)
 }
 
 /* ... nor go elsewhere: the one that is followed has not stopped yet, and stays. */
-static void test_move_is_taken_back(void **state)
+TEST(move_is_taken_back)
 {
 	struct world *w = started();
 
-	(void)state;
 	w->slow[0] = 1U << 2;
 	assert_int_equal(command(w, 1, REQUEST_GROUP_MOVE, 2, 0), ANSWER_ACCEPTED);
 	assert_int_equal(place(w, 0), 0);
@@ -324,11 +313,10 @@ static void test_move_is_taken_back(void **state)
 }
 
 /* The coordinator is lost while the follower stops. */
-static void test_order_outlives_coordinator(void **state)
+TEST(order_outlives_coordinator)
 {
 	struct world *w = started();
 
-	(void)state;
 	command(w, 1, REQUEST_GROUP_MOVE, 1, 0);
 	run_until(w, SECOND, NULL);
 	assert_both(w, 1);
@@ -345,11 +333,10 @@ static void test_order_outlives_coordinator(void **state)
 }
 
 /* ... or the node where they were to go: then they stay. */
-static void test_target_is_lost(void **state)
+TEST(target_is_lost)
 {
 	struct world *w = started();
 
-	(void)state;
 	w->slow[0] = 1U << 2;
 	assert_int_equal(command(w, 1, REQUEST_GROUP_MOVE, 2, 0), ANSWER_ACCEPTED);
 	w->dead[2] = true;
@@ -361,12 +348,11 @@ static void test_target_is_lost(void **state)
 }
 
 /* Group 2 (resource 3) follows 1, which follows 0. */
-static void test_chain(void **state)
+TEST(chain)
 {
 	struct world *w = team();
 	struct core_config *c = &w->config;
 
-	(void)state;
 	c->n_groups = 3;
 	c->groups[2] = c->groups[1];
 	(void)snprintf(c->groups[2].name, NAME_SIZE, "g2");
@@ -392,11 +378,10 @@ static void test_chain(void **state)
 }
 
 /* Rule M8: it was well, so those who follow it stop before it. */
-static void test_gate(void **state)
+TEST(gate)
 {
 	struct world *w = team();
 
-	(void)state;
 	add_monitor(w)->gate = true;
 	for (uint8_t i = 0; i < w->n; i++)
 		boot(w, i);
@@ -414,12 +399,11 @@ static void test_gate(void **state)
 }
 
 /* What the one that follows needs is missing for longer than it would wait for the other. */
-static void test_follower_misses_something(void **state)
+TEST(follower_misses_something)
 {
 	struct world *w = started();
 	struct core_event e = {.type = CORE_EVENT_OBSTACLE, .obstacle = {.group = 1}};
 
-	(void)state;
 	command(w, 1, REQUEST_GROUP_STOP, NODE_NONE, 1);
 	e.obstacle.obstacle = OBSTACLE_MISSING;
 	for (uint8_t i = 0; i < w->n; i++)
@@ -437,12 +421,11 @@ static void test_follower_misses_something(void **state)
 }
 
 /* The gate of the one that follows is shut for longer than it would wait for the other. */
-static void test_gate_of_the_follower(void **state)
+TEST(gate_of_the_follower)
 {
 	struct world *w = team();
 	struct core_monitor_config *m = add_monitor(w);
 
-	(void)state;
 	m->gate = true;
 	m->gated = 1;
 	for (uint8_t i = 0; i < w->n; i++)
@@ -463,29 +446,4 @@ static void test_gate_of_the_follower(void **state)
 	run_until(w, 2 * SECOND, NULL);
 	assert_both(w, 0);
 	world_free(w);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_moves),
-		cmocka_unit_test(test_kept_apart),
-		cmocka_unit_test(test_gate_that_never_stays_well),
-		cmocka_unit_test(test_failover_and_failback),
-		cmocka_unit_test(test_stop_and_start),
-		cmocka_unit_test(test_pause),
-		cmocka_unit_test(test_follower_fails),
-		cmocka_unit_test(test_common_node),
-		cmocka_unit_test(test_can_do_without),
-		cmocka_unit_test(test_later_order),
-		cmocka_unit_test(test_move_is_taken_back),
-		cmocka_unit_test(test_order_outlives_coordinator),
-		cmocka_unit_test(test_target_is_lost),
-		cmocka_unit_test(test_chain),
-		cmocka_unit_test(test_gate),
-		cmocka_unit_test(test_follower_misses_something),
-		cmocka_unit_test(test_gate_of_the_follower),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

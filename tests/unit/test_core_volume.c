@@ -156,11 +156,10 @@ static void move(struct world *w, uint8_t target, uint64_t us)
 	run(w, us);
 }
 
-static void test_both_complete(void **state)
+TEST(both_complete)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	assert_int_equal(current(w), BOTH);
 	assert_int_equal(info_at(w, 2).complete, BOTH);
 	assert_int_equal(info_at(w, 2).intent.by, 0);
@@ -174,11 +173,10 @@ static void test_both_complete(void **state)
 }
 
 /* U4: writes go on without the other copy when the row says so; with it when it is back. */
-static void test_a_copy_is_lost(void **state)
+TEST(a_copy_is_lost)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	assert_int_equal(w->seen[EVENT_VOLUME_COPY_LOST], 0);
 	drbd.cut = true;
 	run(w, SECOND / 10);
@@ -196,11 +194,10 @@ static void test_a_copy_is_lost(void **state)
 }
 
 /* It was brought up to date while nobody had the volume: it is as good as the other one. */
-static void test_mended_while_stopped(void **state)
+TEST(mended_while_stopped)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	drbd.cut = true;
 	run(w, SECOND / 10);
 	assert_int_equal(command(w, REQUEST_GROUP_STOP, NODE_NONE, 0), ANSWER_ACCEPTED);
@@ -216,11 +213,10 @@ static void test_mended_while_stopped(void **state)
 }
 
 /* One after the other: not the second one before the first has its data again. */
-static void test_rolling_reboots(void **state)
+TEST(rolling_reboots)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	drbd.cut = true;
 	run(w, SECOND / 10);
 	assert_int_equal(command(w, REQUEST_NODE_REBOOT, 0, 0), ANSWER_OLD_COPY);
@@ -231,11 +227,10 @@ static void test_rolling_reboots(void **state)
 }
 
 /* U6: the disk of n2 never says that it has the row. n1 is tried, and refuses. */
-static void test_start_does_not_wait_for_ever(void **state)
+TEST(start_does_not_wait_for_ever)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	w->disk_slow[2] = true;
 	w->broken[1] = 1;
 	power_off(w, 0);
@@ -248,11 +243,10 @@ static void test_start_does_not_wait_for_ever(void **state)
 }
 
 /* U4a: not before it is on the disks of a majority. */
-static void test_not_before_the_disks(void **state)
+TEST(not_before_the_disks)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	w->disk_slow[1] = w->disk_slow[2] = true;
 	drbd.cut = true;
 	run(w, SECOND / 10);
@@ -269,11 +263,10 @@ static void test_not_before_the_disks(void **state)
 }
 
 /* Also while the cluster is in maintenance mode. */
-static void test_maintenance_mode(void **state)
+TEST(maintenance_mode)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	assert_int_equal(command(w, REQUEST_CLUSTER_SUSPEND, NODE_NONE, 0), ANSWER_ACCEPTED);
 	drbd.cut = true;
 	run(w, SECOND / 10);
@@ -282,11 +275,10 @@ static void test_maintenance_mode(void **state)
 }
 
 /* U6: the owner has lost its power. */
-static void test_promoted_alone(void **state)
+TEST(promoted_alone)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	power_off(w, 0);
 	run(w, SECOND);
 	assert_int_equal(place(w, 0), 1);
@@ -300,7 +292,7 @@ static void test_promoted_alone(void **state)
 }
 
 /* U23: the copies of a database are never connected before one is promoted. */
-static void test_database(void **)
+TEST(database)
 {
 	struct world *w = make(3);
 
@@ -329,7 +321,7 @@ static void test_database(void **)
 }
 
 /* U10: the next owner does not wait for a stop that fails, but for the end of one that succeeds. */
-static void test_a_stop_fails(void **)
+TEST(a_stop_fails)
 {
 	struct world *w = begin(3);
 
@@ -353,13 +345,12 @@ static void test_a_stop_fails(void **)
 }
 
 /* A volume that is being made in a running cluster is none that has lost its data. */
-static void test_new_one_is_being_made(void **state)
+TEST(new_one_is_being_made)
 {
 	struct world *w = make(3);
 	static const uint8_t steps[] = {COPY_NONE, COPY_FAILED, COPY_PARTIAL};
 	const struct core_config with = w->config;
 
-	(void)state;
 	drbd.making = COPY_NONE;
 	w->config.n_groups = w->config.n_resources = w->config.n_volumes = 0;
 	for (uint8_t i = 0; i < w->n; i++)
@@ -389,11 +380,10 @@ static void test_new_one_is_being_made(void **state)
 }
 
 /* U5: n0 went on alone, and is gone: the data on n1 are old. */
-static void test_old_data_block(void **state)
+TEST(old_data_block)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	drbd.cut = true;
 	run(w, SECOND / 10);
 	power_off(w, 0);
@@ -411,11 +401,10 @@ static void test_old_data_block(void **state)
 }
 
 /* U12: by command it is used all the same. */
-static void test_old_data_by_command(void **state)
+TEST(old_data_by_command)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	assert_int_equal(promote(w, 2), ANSWER_BAD_TARGET);
 	assert_int_equal(promote(w, 1), ANSWER_NOTHING_TO_DO);
 	drbd.cut = true;
@@ -436,11 +425,10 @@ static void test_old_data_by_command(void **state)
 }
 
 /* U6: it could not be promoted, so nothing was written, and the other copy is as good as before. */
-static void test_row_is_as_before(void **state)
+TEST(row_is_as_before)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	w->broken[1] = 1;
 	w->config.startup_wait_us = 0;
 	power_off(w, 0);
@@ -454,11 +442,10 @@ static void test_row_is_as_before(void **state)
 }
 
 /* U6: it was promoted for a moment only, and the kernel had not told of it: it may have written. */
-static void test_used_for_a_moment(void **state)
+TEST(used_for_a_moment)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	w->config.startup_wait_us = 0;
 	power_off(w, 0);
 	for (int i = 0; i < 2000 && !w->running[1][0]; i++) {
@@ -476,11 +463,10 @@ static void test_used_for_a_moment(void **state)
 }
 
 /* The rows outlive all agents (P5). */
-static void test_rows_are_on_disk(void **state)
+TEST(rows_are_on_disk)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	drbd.cut = true;
 	run(w, SECOND / 10);
 	for (uint8_t i = 0; i < 3; i++)
@@ -525,11 +511,10 @@ static struct world *fenced(uint8_t n)
 }
 
 /* X15: n0 went on alone, and loses its power. n1 can do nothing but switch it on. */
-static void test_the_newest_has_no_power(void **state)
+TEST(the_newest_has_no_power)
 {
 	struct world *w = fenced_with(2, true);
 
-	(void)state;
 	drbd.cut = true;
 	run(w, SECOND / 10);
 	assert_int_equal(current(w), 1);
@@ -544,11 +529,10 @@ static void test_the_newest_has_no_power(void **state)
 }
 
 /* U11: a person's word says that n0 is off, not that it had nothing newer. */
-static void test_nobody_knows(void **state)
+TEST(nobody_knows)
 {
 	struct world *w = fenced(2);
 
-	(void)state;
 	power_off(w, 0);
 	power_off(w, 1);
 	run(w, SECOND);
@@ -578,11 +562,10 @@ static void forget_all(struct world *w)
 }
 
 /* n0 went on alone, and nobody remembers it. */
-static void test_state_is_lost(void **state)
+TEST(state_is_lost)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	drbd.cut = true;
 	run(w, SECOND / 10);
 	forget_all(w);
@@ -602,11 +585,10 @@ static void test_state_is_lost(void **state)
 }
 
 /* The other copy is lost for good, and a person says so. */
-static void test_state_is_lost_for_good(void **state)
+TEST(state_is_lost_for_good)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	forget_all(w);
 	boot(w, 1);
 	boot(w, 2);
@@ -626,11 +608,10 @@ static void test_state_is_lost_for_good(void **state)
 }
 
 /* One node alone has lost its state: the others know, and nobody waits. */
-static void test_one_state_is_lost(void **state)
+TEST(one_state_is_lost)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	for (uint8_t i = 0; i < 3; i++) {
 		power_off(w, i);
 		w->on_disk[i] = false;
@@ -649,11 +630,10 @@ static void test_one_state_is_lost(void **state)
 }
 
 /* The whole cluster has run without the volume in its configuration, which is put back. */
-static void test_not_configured_for_a_while(void **state)
+TEST(not_configured_for_a_while)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	drbd.cut = true;
 	run(w, SECOND / 10);
 	for (int pass = 0; pass < 2; pass++) {
@@ -677,11 +657,10 @@ static void test_not_configured_for_a_while(void **state)
 }
 
 /* Who remembers is not there when the others meet: their doubt stays with whoever goes on alone. */
-static void test_doubt_stays(void **state)
+TEST(doubt_stays)
 {
 	struct world *w = fenced(2);
 
-	(void)state;
 	drbd.cut = true;
 	run(w, SECOND / 10);
 	assert_true(drbd.alone[0]);
@@ -701,12 +680,11 @@ static void test_doubt_stays(void **state)
 }
 
 /* Half of the votes goes on, the others have left; a person says besides that they are off. */
-static void test_word_about_who_is_out(void **state)
+TEST(word_about_who_is_out)
 {
 	struct world *w = fenced(4);
 	uint8_t owner = (uint8_t)place(w, 0);
 
-	(void)state;
 	for (uint8_t i = 2; i < 4; i++) {
 		step(w, i, &(struct core_event){.type = CORE_EVENT_LEAVE});
 		run(w, SECOND);
@@ -726,11 +704,10 @@ static void test_word_about_who_is_out(void **state)
 }
 
 /* U6: the agent is restarted when the row names its copy alone, before that was promoted. */
-static void test_restart_within_a_lone_promotion(void **state)
+TEST(restart_within_a_lone_promotion)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	w->slow_start[1] = 1;
 	power_off(w, 0);
 	run(w, SECOND / 2);
@@ -749,11 +726,10 @@ static void test_restart_within_a_lone_promotion(void **state)
 }
 
 /* U4: a member cannot write its state file. */
-static void test_a_state_file_is_full(void **state)
+TEST(a_state_file_is_full)
 {
 	struct world *w = begin(3);
 
-	(void)state;
 	w->disk_fails[2] = true;
 	drbd.cut = true;
 	run(w, SECOND / 10);
@@ -771,12 +747,11 @@ static void test_a_state_file_is_full(void **state)
  * The row of a group that moves has arrived, that of its volume has not, when the node that wrote
  * both dies.
  */
-static void test_only_the_group_is_given(void **state)
+TEST(only_the_group_is_given)
 {
 	struct world *w = begin(3);
 	unsigned int starts = w->seen[EVENT_GROUP_STARTING];
 
-	(void)state;
 	request(w, 0, REQUEST_GROUP_MOVE, 1);
 	while (w->seen[EVENT_GROUP_STARTING] == starts) {
 		run_until(w, DELAY_US / 2, NULL);
@@ -820,7 +795,7 @@ static node_mask use_volume(struct world *w, uint16_t resource)
 }
 
 /* A group that runs gets a volume that another node had: its owner is given it. */
-static void test_added_to_what_runs(void **)
+TEST(added_to_what_runs)
 {
 	struct world *w = begin(3);
 
@@ -856,7 +831,7 @@ static void say_third(struct world *w, uint8_t copy, bool in_sync)
 }
 
 /* Rule U17: node 2 gets a copy in the place of node 1, whose data do not count any more. */
-static void test_a_copy_moves(void **)
+TEST(a_copy_moves)
 {
 	for (int lost = 0; lost < 2; lost++) {
 		struct world *w = begin(3);
@@ -899,7 +874,7 @@ static void test_a_copy_moves(void **)
 }
 
 /* Not while that node has old data, or runs the resource as it was before. */
-static void test_not_given_to_the_owner(void **)
+TEST(not_given_to_the_owner)
 {
 	for (int used = 0; used < 2; used++) {
 		struct world *w = begin(3);
@@ -921,12 +896,11 @@ static void test_not_given_to_the_owner(void **)
 }
 
 /* The program beside the agent began anew: it has no leave, and gets the one that stands. */
-static void test_leave_is_told_again(void **state)
+TEST(leave_is_told_again)
 {
 	struct world *w = begin(3);
 	struct core_event e = {.type = CORE_EVENT_VOLUME, .volume = drbd.said[0]};
 
-	(void)state;
 	assert_int_equal(w->leave[0].link, 2);
 	memset(&w->leave[0], 0, sizeof w->leave[0]);
 	e.volume.leave = 0; /* the kernel's connection outlives the program */
@@ -937,7 +911,7 @@ static void test_leave_is_told_again(void **state)
 
 /* With an arbiter both halves could have a row of their own. */
 /* Rule Y5: while another site has it in use nothing of its group runs but the volume. */
-static void test_in_use_elsewhere(void **)
+TEST(in_use_elsewhere)
 {
 	struct world *w = make(3);
 	struct core_volume_info info;
@@ -962,58 +936,15 @@ static void test_in_use_elsewhere(void **)
 	world_free(w);
 }
 
-static void test_arbiter(void **state)
+TEST(arbiter)
 {
 	struct world *w = make(2);
 	struct core *core;
 
-	(void)state;
 	w->config.arbiter = true;
 	assert_int_equal(core_new(&w->config, NULL, NULL, w->now, &core), -22);
 	w->config.arbiter = false;
 	w->config.volumes[0].copies = 4;
 	assert_int_equal(core_new(&w->config, NULL, NULL, w->now, &core), -22);
 	world_free(w);
-}
-
-int main(int argc, char **argv)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_both_complete),
-		cmocka_unit_test(test_a_copy_is_lost),
-		cmocka_unit_test(test_mended_while_stopped),
-		cmocka_unit_test(test_rolling_reboots),
-		cmocka_unit_test(test_start_does_not_wait_for_ever),
-		cmocka_unit_test(test_not_before_the_disks),
-		cmocka_unit_test(test_maintenance_mode),
-		cmocka_unit_test(test_promoted_alone),
-		cmocka_unit_test(test_database),
-		cmocka_unit_test(test_a_stop_fails),
-		cmocka_unit_test(test_new_one_is_being_made),
-		cmocka_unit_test(test_old_data_block),
-		cmocka_unit_test(test_old_data_by_command),
-		cmocka_unit_test(test_row_is_as_before),
-		cmocka_unit_test(test_used_for_a_moment),
-		cmocka_unit_test(test_rows_are_on_disk),
-		cmocka_unit_test(test_the_newest_has_no_power),
-		cmocka_unit_test(test_nobody_knows),
-		cmocka_unit_test(test_state_is_lost),
-		cmocka_unit_test(test_state_is_lost_for_good),
-		cmocka_unit_test(test_one_state_is_lost),
-		cmocka_unit_test(test_not_configured_for_a_while),
-		cmocka_unit_test(test_doubt_stays),
-		cmocka_unit_test(test_word_about_who_is_out),
-		cmocka_unit_test(test_restart_within_a_lone_promotion),
-		cmocka_unit_test(test_a_state_file_is_full),
-		cmocka_unit_test(test_only_the_group_is_given),
-		cmocka_unit_test(test_added_to_what_runs),
-		cmocka_unit_test(test_a_copy_moves),
-		cmocka_unit_test(test_not_given_to_the_owner),
-		cmocka_unit_test(test_leave_is_told_again),
-		cmocka_unit_test(test_in_use_elsewhere),
-		cmocka_unit_test(test_arbiter),
-	};
-
-	cmocka_set_test_filter(argc > 1 ? argv[1] : NULL);
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,11 +19,10 @@ static void move_to_1(struct world *w)
 }
 
 /* X2, X9: the half that is left fences, and is enough when that is confirmed. */
-static void test_owner_dies(void **state)
+TEST(owner_dies)
 {
 	struct world *w = fence_world(2);
 
-	(void)state;
 	power_off(w, 0);
 	assert_true(run_until(w, 500 * MS, at_work));
 	nobody_has_it(w, 49 * MS);
@@ -39,11 +38,10 @@ static void test_owner_dies(void **state)
 }
 
 /* Whatever time passes: no view, no takeover. */
-static void test_owner_dies_unproven(void **state)
+TEST(owner_dies_unproven)
 {
 	struct world *w = fence_world(2);
 
-	(void)state;
 	w->device[0][0] = w->device[0][1] = DEVICE_FAILS;
 	power_off(w, 0);
 	nobody_has_it(w, 60 * USEC_PER_SEC);
@@ -55,11 +53,10 @@ static void test_owner_dies_unproven(void **state)
 }
 
 /* L9: the owner goes on without interruption, before and after the other one is off. */
-static void test_other_dies(void **state)
+TEST(other_dies)
 {
 	struct world *w = fence_world(2);
 
-	(void)state;
 	w->device_us = 2 * USEC_PER_SEC;
 	w->config.nodes[1].fence_timeout_us[0] = 3 * USEC_PER_SEC;
 	for (uint8_t i = 0; i < 2; i++)
@@ -78,11 +75,10 @@ static void test_other_dies(void **state)
 }
 
 /* L9: and for as long as nobody has confirmed anything. */
-static void test_other_dies_unproven(void **state)
+TEST(other_dies_unproven)
 {
 	struct world *w = fence_world(2);
 
-	(void)state;
 	w->device[1][0] = w->device[1][1] = DEVICE_FAILS;
 	power_off(w, 1);
 	no_outage(w, 0, 20 * USEC_PER_SEC);
@@ -91,7 +87,7 @@ static void test_other_dies_unproven(void **state)
 }
 
 /* X10: the owner shoots at once, the other one later than a device needs. */
-static void test_cut(void **state)
+TEST(cut)
 {
 	for (unsigned int owner_id = 0; owner_id < 2; owner_id++) {
 		struct world *w = fence_config(2);
@@ -115,12 +111,11 @@ static void test_cut(void **state)
 }
 
 /* X10: clients do not reach the owner, who must not switch off the one that they do reach. */
-static void test_cut_from_clients(void **state)
+TEST(cut_from_clients)
 {
 	struct world *w = fence_config(2);
 	struct core_event e = {.type = CORE_EVENT_OBSTACLE};
 
-	(void)state;
 	w->config.fence_priority_us = 200 * MS;
 	fence_boot(w);
 	e.obstacle.obstacle = OBSTACLE_LINK;
@@ -133,11 +128,10 @@ static void test_cut_from_clients(void **state)
 }
 
 /* X10: nobody owns anything; the lower first node goes first. */
-static void test_cut_as_many(void **state)
+TEST(cut_as_many)
 {
 	struct world *w = fence_config(2);
 
-	(void)state;
 	w->config.fence_priority_us = 200 * MS;
 	w->config.n_groups = 2;
 	w->config.groups[1] = w->config.groups[0];
@@ -153,11 +147,10 @@ static void test_cut_as_many(void **state)
 }
 
 /* X10: a delay of its own protects a node, here more than the other one's priority. */
-static void test_static_delay(void **state)
+TEST(static_delay)
 {
 	struct world *w = fence_config(2);
 
-	(void)state;
 	w->config.fence_priority_us = 200 * MS;
 	w->config.nodes[1].fence_delay_us = 500 * MS;
 	fence_boot(w);
@@ -169,7 +162,7 @@ static void test_static_delay(void **state)
 }
 
 /* X10: whose kernel says that its agent is gone shoots at nobody. */
-static void test_no_delay_if_gone(void **state)
+TEST(no_delay_if_gone)
 {
 	for (unsigned int gone = 0; gone < 2; gone++) {
 		struct world *w = fence_config(2);
@@ -195,11 +188,10 @@ static void test_no_delay_if_gone(void **state)
 }
 
 /* X4: it has not been with the other one in this life. It joins, or waits. */
-static void test_boots_alone(void **state)
+TEST(boots_alone)
 {
 	struct world *w = fence_world(2);
 
-	(void)state;
 	power_off(w, 0);
 	power_off(w, 1);
 	boot(w, 0);
@@ -215,11 +207,10 @@ static void test_boots_alone(void **state)
 }
 
 /* X4: nor in a first life. */
-static void test_first_boot_alone(void **state)
+TEST(first_boot_alone)
 {
 	struct world *w = fence_config(2);
 
-	(void)state;
 	boot(w, 1);
 	w->dead[0] = true;
 	nobody_has_it(w, 10 * USEC_PER_SEC);
@@ -229,12 +220,11 @@ static void test_first_boot_alone(void **state)
 }
 
 /* X11: a person stands in for the device; epochs go on where the other half cannot be. */
-static void test_person(void **state)
+TEST(person)
 {
 	struct world *w = fence_world(2);
 	uint64_t before;
 
-	(void)state;
 	request(w, 0, REQUEST_FENCE_CONFIRM, 1);
 	assert_int_equal(w->last_answer, ANSWER_TARGET_UP);
 	assert_int_equal(w->seen[EVENT_FENCE_BY_PERSON], 0);
@@ -277,12 +267,11 @@ static void confirm(struct world *w, uint8_t at, uint8_t target)
  * X11, I4: each half was alone for a while by a person's word; what they wrote is never taken for
  * the same, and whose person spoke last wins: nothing is interrupted.
  */
-static void test_two_persons(void **state)
+TEST(two_persons)
 {
 	struct world *w = fence_world(2);
 	uint64_t epoch[2];
 
-	(void)state;
 	power_off(w, 0);
 	power_off(w, 1);
 	for (uint8_t i = 0; i < 2; i++) {
@@ -306,11 +295,10 @@ static void test_two_persons(void **state)
 }
 
 /* X11, X9: it was with us: the word breaks the tie, no epoch need be far. */
-static void test_person_while_devices_fail(void **state)
+TEST(person_while_devices_fail)
 {
 	struct world *w = fence_world(2);
 
-	(void)state;
 	w->device[0][0] = w->device[0][1] = DEVICE_FAILS;
 	power_off(w, 0);
 	nobody_has_it(w, 3 * USEC_PER_SEC);
@@ -323,11 +311,10 @@ static void test_person_while_devices_fail(void **state)
 }
 
 /* X9, Q3: who leaves in good order need not be off. */
-static void test_other_leaves(void **state)
+TEST(other_leaves)
 {
 	struct world *w = fence_world(2);
 
-	(void)state;
 	leave(w, 1);
 	no_outage(w, 0, 3 * USEC_PER_SEC);
 	assert_true(w->dead[1]);
@@ -337,11 +324,10 @@ static void test_other_leaves(void **state)
 	world_free(w);
 }
 
-static void test_owner_leaves(void **state)
+TEST(owner_leaves)
 {
 	struct world *w = fence_world(2);
 
-	(void)state;
 	leave(w, 0);
 	assert_true(run_until(w, USEC_PER_SEC, on_1));
 	no_outage(w, 1, 3 * USEC_PER_SEC);
@@ -351,11 +337,10 @@ static void test_owner_leaves(void **state)
 }
 
 /* X7b, L9: what was fenced comes back, and the survivor does not notice. */
-static void test_return(void **state)
+TEST(return )
 {
 	struct world *w = fence_config(2);
 
-	(void)state;
 	w->config.fence_reboot = true;
 	fence_boot(w);
 	for (unsigned int turn = 0; turn < 2; turn++) { /* more is flapping */
@@ -373,11 +358,10 @@ static void test_return(void **state)
 }
 
 /* X9: the waiver of one life is none of the next one's. */
-static void test_waiver_ends(void **state)
+TEST(waiver_ends)
 {
 	struct world *w = fence_config(2);
 
-	(void)state;
 	w->config.fence_reboot = true;
 	fence_boot(w);
 	power_off(w, 0);
@@ -395,12 +379,11 @@ static void test_waiver_ends(void **state)
 }
 
 /* X9: a late word about a former life, when a later one has been heard, waives nothing. */
-static void test_old_life(void **state)
+TEST(old_life)
 {
 	struct world *w = fence_config(2);
 	struct core_event e = {.type = CORE_EVENT_FENCED};
 
-	(void)state;
 	w->config.fence_reboot = true;
 	fence_boot(w);
 	e.fenced.node = 1;
@@ -423,12 +406,11 @@ static void test_old_life(void **state)
 }
 
 /* X9: a device that has lied, or has been mixed up: who is heard is not off. */
-static void test_said_off_but_heard(void **state)
+TEST(said_off_but_heard)
 {
 	struct world *w = fence_world(2);
 	struct core_event e = {.type = CORE_EVENT_FENCED};
 
-	(void)state;
 	e.fenced.node = 1;
 	e.fenced.incarnation = self(w, 1).incarnation;
 	w->cut[0][1] = true;
@@ -445,12 +427,11 @@ static void test_said_off_but_heard(void **state)
 }
 
 /* The survivor stalls until its lease is over, and forms its view again without another shot. */
-static void test_lapse(void **state)
+TEST(lapse)
 {
 	struct world *w = fence_world(2);
 	uint64_t epoch;
 
-	(void)state;
 	power_off(w, 0);
 	assert_true(run_until(w, USEC_PER_SEC, on_1));
 	run_until(w, 300 * MS, NULL);
@@ -466,11 +447,10 @@ static void test_lapse(void **state)
 }
 
 /* X4: the survivor is started anew: it knows of no proof any more and waits. */
-static void test_survivor_restarts(void **state)
+TEST(survivor_restarts)
 {
 	struct world *w = fence_world(2);
 
-	(void)state;
 	power_off(w, 0);
 	assert_true(run_until(w, USEC_PER_SEC, on_1));
 	power_off(w, 1);
@@ -485,11 +465,10 @@ static void test_survivor_restarts(void **state)
 }
 
 /* X8: without it half is nothing. */
-static void test_no_tie_breaking(void **state)
+TEST(no_tie_breaking)
 {
 	struct world *w = fence_config(2);
 
-	(void)state;
 	w->config.fence_tie = false;
 	fence_boot(w);
 	power_off(w, 1);
@@ -500,11 +479,10 @@ static void test_no_tie_breaking(void **state)
 }
 
 /* X2, O1: no shot while the cluster is suspended; the owner goes on. */
-static void test_suspended(void **state)
+TEST(suspended)
 {
 	struct world *w = fence_world(2);
 
-	(void)state;
 	request(w, 0, REQUEST_CLUSTER_SUSPEND, NODE_NONE);
 	run_until(w, 500 * MS, NULL);
 	assert_int_equal(w->last_answer, ANSWER_ACCEPTED);
@@ -515,11 +493,10 @@ static void test_suspended(void **state)
 }
 
 /* X2: both halves live on, and only one owns the group, until a person ends it. */
-static void test_cut_while_suspended(void **state)
+TEST(cut_while_suspended)
 {
 	struct world *w = fence_config(4);
 
-	(void)state;
 	w->config.fence_priority_us = 300 * MS;
 	fence_boot(w);
 	request(w, 0, REQUEST_CLUSTER_SUSPEND, NODE_NONE);
@@ -536,11 +513,10 @@ static void test_cut_while_suspended(void **state)
 }
 
 /* X2, X5: the lowest node of a half shoots at all of the other one. */
-static void test_four_nodes(void **state)
+TEST(four_nodes)
 {
 	struct world *w = fence_config(4);
 
-	(void)state;
 	w->config.fence_priority_us = 300 * MS;
 	fence_boot(w);
 	split(w, 3, true);
@@ -555,11 +531,10 @@ static void test_four_nodes(void **state)
 }
 
 /* L9: who joins such a half is no worse than who was there. */
-static void test_member_of_a_half_restarts(void **state)
+TEST(member_of_a_half_restarts)
 {
 	struct world *w = fence_config(4);
 
-	(void)state;
 	w->config.fence_priority_us = 300 * MS;
 	fence_boot(w);
 	split(w, 3, true);
@@ -579,11 +554,10 @@ static void test_member_of_a_half_restarts(void **state)
 }
 
 /* X9: one that is not confirmed is enough to keep the tie. */
-static void test_four_nodes_one_unproven(void **state)
+TEST(four_nodes_one_unproven)
 {
 	struct world *w = fence_world(4);
 
-	(void)state;
 	w->device[2][0] = w->device[2][1] = DEVICE_FAILS;
 	power_off(w, 2);
 	power_off(w, 3);
@@ -595,40 +569,4 @@ static void test_four_nodes_one_unproven(void **state)
 	no_outage(w, 0, 6 * USEC_PER_SEC);
 	assert_int_equal(self(w, 0).view.members, 3);
 	world_free(w);
-}
-
-int main(void)
-{
-	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_owner_dies),
-		cmocka_unit_test(test_owner_dies_unproven),
-		cmocka_unit_test(test_other_dies),
-		cmocka_unit_test(test_other_dies_unproven),
-		cmocka_unit_test(test_cut),
-		cmocka_unit_test(test_cut_from_clients),
-		cmocka_unit_test(test_cut_as_many),
-		cmocka_unit_test(test_static_delay),
-		cmocka_unit_test(test_no_delay_if_gone),
-		cmocka_unit_test(test_boots_alone),
-		cmocka_unit_test(test_first_boot_alone),
-		cmocka_unit_test(test_person),
-		cmocka_unit_test(test_person_while_devices_fail),
-		cmocka_unit_test(test_other_leaves),
-		cmocka_unit_test(test_owner_leaves),
-		cmocka_unit_test(test_return),
-		cmocka_unit_test(test_waiver_ends),
-		cmocka_unit_test(test_old_life),
-		cmocka_unit_test(test_said_off_but_heard),
-		cmocka_unit_test(test_two_persons),
-		cmocka_unit_test(test_member_of_a_half_restarts),
-		cmocka_unit_test(test_lapse),
-		cmocka_unit_test(test_survivor_restarts),
-		cmocka_unit_test(test_no_tie_breaking),
-		cmocka_unit_test(test_suspended),
-		cmocka_unit_test(test_cut_while_suspended),
-		cmocka_unit_test(test_four_nodes),
-		cmocka_unit_test(test_four_nodes_one_unproven),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -52,7 +52,7 @@ static const struct {
 };
 
 /* All on one connection: an error reply does not end it. */
-static void test_conversations(void **state)
+TEST(conversations, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -66,7 +66,7 @@ static void test_conversations(void **state)
 }
 
 /* Another process replies to a call by the client's own connection. */
-static void test_reply_of_another_process(void **state)
+TEST(reply_of_another_process, setup, teardown)
 {
 	static const char reply[] = "{\"parameters\":{\"by\":\"another\"}}";
 	struct fixture *f = *state;
@@ -107,7 +107,7 @@ static json_t *describe(struct fixture *f, struct raw *raw, const char *interfac
 	return text;
 }
 
-static void test_descriptions(void **state)
+TEST(descriptions, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct ctl_server_config config = test_config(f);
@@ -138,14 +138,13 @@ static void test_descriptions(void **state)
 }
 
 /* One letter too few would have the cluster choose a node. */
-static void test_mistyped(void **state)
+TEST(mistyped)
 {
 	static const struct ctl_server_config config = {0};
 	static const char *const right[] = {"group", "server"}, *const wrong[] = {"sever", "string",
 										  ""};
 	struct ctl_service service;
 
-	(void)state;
 	assert_int_equal(ctl_service_init(&service, &config), 0);
 	for (size_t i = 0; i < 5; i++) {
 		const char *name = i < 2 ? right[i] : wrong[i - 2];
@@ -160,7 +159,7 @@ static void test_mistyped(void **state)
 	}
 }
 
-static void test_partial_writes(void **state)
+TEST(partial_writes, setup, teardown)
 {
 	static const char request[] = "{\"method\":\"io.test.Echo\",\"parameters\":{\"x\":7}}";
 	struct fixture *f = *state;
@@ -176,7 +175,7 @@ static void test_partial_writes(void **state)
 	raw_close(&raw);
 }
 
-static void test_pipelining(void **state)
+TEST(pipelining, setup, teardown)
 {
 	enum { N = 500 };
 	struct fixture *f = *state;
@@ -197,7 +196,7 @@ static void test_pipelining(void **state)
 }
 
 /* What is kept for a client lasts as long as its connection, also between its calls. */
-static void test_client_gone(void **state)
+TEST(client_gone, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect(), other = raw_connect();
@@ -221,7 +220,7 @@ static void test_client_gone(void **state)
 }
 
 /* A call that is kept holds up those behind it, of its own client only. */
-static void test_one_call_at_a_time(void **state)
+TEST(one_call_at_a_time, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect(), other = raw_connect();
@@ -242,7 +241,7 @@ static void test_one_call_at_a_time(void **state)
 	raw_close(&other);
 }
 
-static void test_more(void **state)
+TEST(more, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -266,7 +265,7 @@ static void test_more(void **state)
 	raw_close(&raw);
 }
 
-static void test_oneway(void **state)
+TEST(oneway, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -288,7 +287,7 @@ static void test_oneway(void **state)
 	assert_int_equal(f->shouts, 2);
 }
 
-static void test_half_closed(void **state)
+TEST(half_closed, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -306,7 +305,7 @@ static void test_half_closed(void **state)
 	raw_close(&raw);
 }
 
-static void test_message(void **state)
+TEST(message, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -349,7 +348,7 @@ static void expect_refusal(struct fixture *f, const char *data, size_t n, const 
 	assert_int_equal(f->shouts, 0);
 }
 
-static void test_bad_messages(void **state)
+TEST(bad_messages, setup, teardown)
 {
 	static const struct {
 		const char *text, *reason;
@@ -377,7 +376,7 @@ static void test_bad_messages(void **state)
 		expect_refusal(f, cases[i].text, strlen(cases[i].text) + 1, cases[i].reason);
 }
 
-static void test_deep_nesting(void **state)
+TEST(deep_nesting, setup, teardown)
 {
 	enum { DEPTH = 20000 };
 	static const char head[] = "{\"method\":\"io.test.Echo\",\"parameters\":{\"a\":";
@@ -394,7 +393,7 @@ static void test_deep_nesting(void **state)
 }
 
 /* The largest message that is allowed, and one byte more. */
-static void test_message_size(void **state)
+TEST(message_size, setup, teardown)
 {
 	static const char head[] = "{\"method\":\"io.test.Shout\",\"parameters\":{\"a\":\"";
 	struct fixture *f = *state;
@@ -419,23 +418,5 @@ static void test_message_size(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		TEST(conversations),
-		TEST(descriptions),
-		TEST(partial_writes),
-		TEST(pipelining),
-		TEST(one_call_at_a_time),
-		TEST(reply_of_another_process),
-		TEST(more),
-		TEST(oneway),
-		TEST(half_closed),
-		TEST(message),
-		TEST(client_gone),
-		TEST(bad_messages),
-		TEST(deep_nesting),
-		TEST(message_size),
-		cmocka_unit_test(test_mistyped),
-	};
-
-	return cmocka_run_group_tests(tests, make_directory, remove_directory);
+	return tests_run(make_directory, remove_directory);
 }

@@ -9,7 +9,7 @@ static void need_root(void)
 		skip();
 }
 
-static void test_slots(void **state)
+TEST(slots, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw[CTL_CLIENTS_MAX], late;
@@ -169,7 +169,7 @@ static int child_cannot_lower(void)
 	return 0;
 }
 
-static void test_lower(void **state)
+TEST(lower, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct group *group = getgrnam(OPERATE_GROUP);
@@ -181,7 +181,7 @@ static void test_lower(void **state)
 	assert_int_equal(run_as(f, NOBODY, (gid_t[]){group->gr_gid}, 1, child_signs), 0);
 }
 
-static void test_permissions(void **state)
+TEST(permissions, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct group *group;
@@ -245,7 +245,7 @@ static int child_hoard(void)
 	return served;
 }
 
-static void test_slots_of_users(void **state)
+TEST(slots_of_users, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct group *group;
@@ -288,7 +288,7 @@ static int child_crowd(void)
 	return 0;
 }
 
-static void test_crowd(void **state)
+TEST(crowd, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct group *group = getgrnam(VIEW_GROUP);
@@ -299,7 +299,7 @@ static void test_crowd(void **state)
 	run_until_clients(f, 0);
 }
 
-static void test_groups(void **state)
+TEST(groups, setup, teardown)
 {
 	const struct ctl_groups groups = {.of = {[CTL_ACCESS_VIEW] = {true, 20},
 						 [CTL_ACCESS_OPERATE] = {true, 10},
@@ -307,7 +307,6 @@ static void test_groups(void **state)
 	const struct ctl_groups none = {0};
 	const gid_t gids[] = {1, 20, 10, 20, 30, 10};
 
-	(void)state;
 	assert_int_equal(ctl_groups_access(&groups, 5, gids, 1), CTL_ACCESS_NONE);
 	assert_int_equal(ctl_groups_access(&groups, 5, gids, 2), CTL_ACCESS_VIEW);
 	assert_int_equal(ctl_groups_access(&groups, 5, gids, 3), CTL_ACCESS_OPERATE);
@@ -318,9 +317,8 @@ static void test_groups(void **state)
 	assert_int_equal(ctl_groups_access(&none, 5, (gid_t[]){0}, 1), CTL_ACCESS_NONE);
 }
 
-static void test_access_words(void **state)
+TEST(access_words, setup, teardown)
 {
-	(void)state;
 	for (unsigned int i = CTL_ACCESS_VIEW; i < CTL_ACCESS_COUNT_; i++)
 		assert_int_equal(ctl_access_from_string(ctl_access_to_string(i)), i);
 	assert_null(ctl_access_to_string(CTL_ACCESS_NONE));
@@ -329,7 +327,7 @@ static void test_access_words(void **state)
 }
 
 /* Groups that do not exist: it serves all the same. */
-static void test_missing_groups(void **state)
+TEST(missing_groups, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct ctl_server_config config = test_config(f);
@@ -346,10 +344,5 @@ static void test_missing_groups(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		TEST(slots), TEST(lower),  TEST(permissions),  TEST(slots_of_users),
-		TEST(crowd), TEST(groups), TEST(access_words), TEST(missing_groups),
-	};
-
-	return cmocka_run_group_tests(tests, make_directory, remove_directory);
+	return tests_run(make_directory, remove_directory);
 }

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Long answers are made in pieces, one a turn, in turn with those for other clients. */
 #include "agent/api/answer.h"
+#include "tests/unit/test.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -132,7 +129,7 @@ static void run_all(struct api *api)
 
 /* ---- tests ---- */
 
-static void test_turns(void **state)
+TEST(turns, setup, teardown)
 {
 	struct api *api = *state;
 	struct ctl_call a = {0}, b = {0};
@@ -155,7 +152,7 @@ static void test_turns(void **state)
 }
 
 /* What was begun with the old configuration begins anew, and is whole. */
-static void test_restart(void **state)
+TEST(restart, setup, teardown)
 {
 	struct api *api = *state;
 	struct ctl_call call = {0};
@@ -170,7 +167,7 @@ static void test_restart(void **state)
 	free(call.text);
 }
 
-static void test_gone(void **state)
+TEST(gone, setup, teardown)
 {
 	struct api *api = *state;
 	struct ctl_call call = {0}, other = {0};
@@ -181,13 +178,4 @@ static void test_gone(void **state)
 	assert_true(answers_gone(api, &call));
 	run_all(api);
 	assert_false(call.ended);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(test_##name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {TEST(turns), TEST(restart), TEST(gone)};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,12 +8,9 @@
 #include "agent/api/trial.h"
 #include "agent/machine/obstacle.h"
 
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -312,13 +309,12 @@ static void answer(struct api *api, enum answer_code code)
 
 /* ---- entry and answers ---- */
 
-static void test_request(void **state)
+TEST(request)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 	struct command c = command(REQUEST_RESOURCE_START, 1);
 
-	(void)state;
 	c.group = 1;
 	c.object = 1;
 	c.ratio = 7;
@@ -341,7 +337,7 @@ static void test_request(void **state)
 
 /* Each answer of the cluster has its word and a sentence that names the object, and the server if
  * that is the point. */
-static void test_refusals(void **state)
+TEST(refusals)
 {
 	static const struct {
 		enum answer_code code;
@@ -367,7 +363,6 @@ static void test_refusals(void **state)
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		enter(api, &call, command(REQUEST_MONITOR_FAIL, 1), true);
 		answer(api, cases[i].code);
@@ -387,12 +382,11 @@ static void test_refusals(void **state)
 }
 
 /* Where an order cannot reach, it says what a person can do. */
-static void test_unreachable(void **state)
+TEST(unreachable)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	enter(api, &call, command(REQUEST_NODE_START, 1), false);
 	answer(api, ANSWER_TARGET_DOWN);
 	assert_string_equal(said(&call, "message"),
@@ -403,12 +397,11 @@ static void test_unreachable(void **state)
 }
 
 /* Rule O5: what to do instead, and how to insist. */
-static void test_needed(void **state)
+TEST(needed)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	world.facts.n_nodes = 3;
 	world.facts.nodes[0] = (struct verdict_node){.name = "n1", .votes = 1, .usable = true};
 	world.facts.nodes[2] = (struct verdict_node){.name = "n3", .votes = 1};
@@ -424,14 +417,13 @@ static void test_needed(void **state)
 }
 
 /* With what the other node said of it, if that is known. */
-static void test_obstacle_refused(void **state)
+TEST(obstacle_refused)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 	struct event event = {.id = EVENT_GROUP_OBSTACLE, .group = 1, .node = 1, .text = "no eth7"};
 	struct command c = command(REQUEST_GROUP_MOVE, 1);
 
-	(void)state;
 	c.group = 1;
 	for (int known = 0; known < 3; known++) {
 		enter(api, &call, c, false);
@@ -448,7 +440,7 @@ static void test_obstacle_refused(void **state)
 }
 
 /* Why a group failed last, wherever that was, until it is online. */
-static void test_failure_text(void **state)
+TEST(failure_text)
 {
 	static const struct event failed = {.id = EVENT_RESOURCE_START_FAILED,
 					    .group = 1,
@@ -459,7 +451,6 @@ static void test_failure_text(void **state)
 		.id = EVENT_RESOURCE_STOP_FAILED, .group = 1, .node = 2, .text = "exit status 1"};
 	static struct obstacles o;
 
-	(void)state;
 	obstacles_note(&o, &failed);
 	assert_string_equal(obstacles_text(&o, 1, NODE_NONE), failed.text);
 	assert_null(obstacles_text(&o, 1, 1));
@@ -471,7 +462,7 @@ static void test_failure_text(void **state)
 }
 
 /* What each kind of command is about, in words. */
-static void test_names(void **state)
+TEST(names)
 {
 	static const struct {
 		enum request_kind kind;
@@ -488,7 +479,6 @@ static void test_names(void **state)
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		enter(api, &call, command(cases[i].kind, 1), false);
 		answer(api, ANSWER_SUSPENDED);
@@ -500,14 +490,13 @@ static void test_names(void **state)
 }
 
 /* Two at once on one object: the second is told so at once, and does not reach the core. */
-static void test_two_at_once(void **state)
+TEST(two_at_once)
 {
 	struct api *api = new_api();
 	struct ctl_call first = {0}, second = {0};
 	struct command other = command(REQUEST_GROUP_STOP, NODE_NONE);
 	uint64_t token;
 
-	(void)state;
 	other.group = 1;
 	enter(api, &first, command(REQUEST_GROUP_START, NODE_NONE), false);
 	token = world.posted.request.token;
@@ -537,13 +526,12 @@ static void test_two_at_once(void **state)
 	free_api(api);
 }
 
-static void test_full(void **state)
+TEST(full)
 {
 	struct api *api = new_api();
 	struct ctl_call calls[40] = {0}, again = {0};
 	unsigned int n = 0;
 
-	(void)state;
 	do {
 		enter(api, &calls[n], command(REQUEST_GROUP_START, NODE_NONE), true);
 		if (!calls[n].ended)
@@ -560,13 +548,12 @@ static void test_full(void **state)
 	free_api(api);
 }
 
-static void test_bad_wait(void **state)
+TEST(bad_wait)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 	json_t *parameters = json_pack("{s:s}", "wait", "yes");
 
-	(void)state;
 	command_enter(api, &call, parameters, command(REQUEST_CLUSTER_STOP, NODE_NONE));
 	assert_string_equal(call.error, "invalid");
 	assert_int_equal(world.n_posted, 0);
@@ -592,7 +579,7 @@ static void order(struct api *api, struct ctl_call *call, const char *method,
 
 #define AGENT "io.holdfast.Agent."
 
-static void test_methods(void **state)
+TEST(methods)
 {
 	static const struct {
 		const char *method, *parameters;
@@ -615,7 +602,6 @@ static void test_methods(void **state)
 	};
 	struct api *api = new_api();
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		struct ctl_call call = {0};
 
@@ -632,13 +618,12 @@ static void test_methods(void **state)
 }
 
 /* Only of an order that can cost the quorum (rule O5). */
-static void test_forced(void **state)
+TEST(forced)
 {
 	static const char *const methods[] = {AGENT "ServerStart", AGENT "ServerStop",
 					      AGENT "ServerShutdown", AGENT "ServerReboot"};
 	struct api *api = new_api();
 
-	(void)state;
 	for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
 		struct ctl_call call = {0};
 
@@ -650,7 +635,7 @@ static void test_forced(void **state)
 	free_api(api);
 }
 
-static void test_bad_orders(void **state)
+TEST(bad_orders)
 {
 	static const struct {
 		const char *method, *parameters, *error, *answer;
@@ -666,7 +651,6 @@ static void test_bad_orders(void **state)
 	};
 	struct api *api = new_api();
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		struct ctl_call call = {0};
 
@@ -680,12 +664,11 @@ static void test_bad_orders(void **state)
 }
 
 /* With idle: refused while another operation is under way, and if one comes in between. */
-static void test_idle(void **state)
+TEST(idle)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	world.facts = (struct verdict_facts){.quorate = true, .n_nodes = 3, .n_groups = 2};
 	world.facts.groups[0] = (struct verdict_group){
 		.wanted = true, .state = GROUP_ONLINE, .waits_for = UINT16_MAX};
@@ -723,7 +706,7 @@ static void test_idle(void **state)
 }
 
 /* A node is stopped, or a monitor made to fail, for as long as somebody is connected. */
-static void test_while_connected(void **state)
+TEST(while_connected)
 {
 	static const struct {
 		const char *method, *parameters;
@@ -738,7 +721,6 @@ static void test_while_connected(void **state)
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		order(api, &call, table[i].method, table[i].parameters);
 		assert_int_equal(world.posted.request.kind, table[i].made);
@@ -1050,9 +1032,8 @@ static const struct {
 	{REQUEST_MONITOR_UNFAIL, NODE_NONE, nothing, OUTCOME_DONE, "done on"},
 };
 
-static void test_looks(void **state)
+TEST(looks)
 {
-	(void)state;
 	for (size_t i = 0; i < sizeof looks / sizeof *looks; i++) {
 		struct api *api = new_api();
 		struct command c = command(looks[i].kind, looks[i].target);
@@ -1072,14 +1053,13 @@ static void test_looks(void **state)
 }
 
 /* Nobody who is heard runs it; the node on which it ran does not answer. */
-static void test_stopped_where_nobody_sees_it(void **state)
+TEST(stopped_where_nobody_sees_it)
 {
 	struct api *api = new_api();
 	struct command c = command(REQUEST_GROUP_STOP, NODE_NONE);
 	char text[COMMAND_TEXT];
 	ha_time now = {USEC_PER_SEC};
 
-	(void)state;
 	c.from = 1;
 	group_stopped();
 	second_silent();
@@ -1095,14 +1075,13 @@ static void test_stopped_where_nobody_sees_it(void **state)
 }
 
 /* Its holdfastd was killed meanwhile: the next one knows of no order, and waiting would not end. */
-static void test_stop_of_a_former_life(void **state)
+TEST(stop_of_a_former_life)
 {
 	struct api *api = new_api();
 	struct command c = command(REQUEST_NODE_STOP, 1);
 	char text[COMMAND_TEXT];
 	ha_time now = {USEC_PER_SEC};
 
-	(void)state;
 	world.peer[1].phase = NODE_MODE_STOPPING;
 	assert_int_equal(command_look(api->host, &c, now, text), OUTCOME_RUNNING);
 	world.peer[1].phase = NODE_MODE_ONLINE;
@@ -1115,14 +1094,13 @@ static void test_stop_of_a_former_life(void **state)
 }
 
 /* A failed start that nothing follows is the end; one that is repeated is not. */
-static void test_stuck(void **state)
+TEST(stuck)
 {
 	struct api *api = new_api();
 	struct command c = command(REQUEST_GROUP_START, NODE_NONE);
 	char text[COMMAND_TEXT];
 	ha_time now = {USEC_PER_SEC};
 
-	(void)state;
 	put_group(0, GROUP_STARTING, 0);
 	world.resource[0][0] = RESOURCE_START_FAILED;
 	world.resource[1][0] = RESOURCE_STARTING;
@@ -1149,13 +1127,12 @@ static void test_stuck(void **state)
 }
 
 /* Progress comes only when it is news; the end frees the place. */
-static void test_progress(void **state)
+TEST(progress)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 	ha_time now = {USEC_PER_SEC};
 
-	(void)state;
 	put_group(0, GROUP_STOPPING, 0);
 	enter(api, &call, command(REQUEST_GROUP_STOP, NODE_NONE), true);
 	answer(api, ANSWER_ACCEPTED);
@@ -1174,12 +1151,11 @@ static void test_progress(void **state)
 }
 
 /* Its node was lost before the order, and nobody could fence it. */
-static void test_stopped_where_nobody_saw_it(void **state)
+TEST(stopped_where_nobody_saw_it)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	group_stopped();
 	second_silent();
 	world.self.view.members = 5;
@@ -1196,12 +1172,11 @@ static void test_stopped_where_nobody_saw_it(void **state)
 }
 
 /* Of two at the same moment the first is told if the other one takes its place. */
-static void test_settled(void **state)
+TEST(settled)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	for (int replaced = 0; replaced < 2; replaced++) {
 		enter(api, &call, command(REQUEST_GROUP_START, 1), false);
 		commands_answered(api, world.posted.request.token, ANSWER_ACCEPTED, &own);
@@ -1230,12 +1205,11 @@ static void test_settled(void **state)
 }
 
 /* After a change of the configuration nothing can be followed; answers still come. */
-static void test_config_changed(void **state)
+TEST(config_changed)
 {
 	struct api *api = new_api();
 	struct ctl_call followed = {0}, open = {0}, renumbered = {0};
 
-	(void)state;
 	put_group(0, GROUP_STOPPING, 0);
 	enter(api, &followed, command(REQUEST_GROUP_STOP, NODE_NONE), true);
 	answer(api, ANSWER_ACCEPTED);
@@ -1257,35 +1231,4 @@ static void test_config_changed(void **state)
 	done(&followed);
 	done(&open);
 	free_api(api);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_request),
-		cmocka_unit_test(test_refusals),
-		cmocka_unit_test(test_unreachable),
-		cmocka_unit_test(test_needed),
-		cmocka_unit_test(test_forced),
-		cmocka_unit_test(test_obstacle_refused),
-		cmocka_unit_test(test_failure_text),
-		cmocka_unit_test(test_names),
-		cmocka_unit_test(test_two_at_once),
-		cmocka_unit_test(test_full),
-		cmocka_unit_test(test_bad_wait),
-		cmocka_unit_test(test_methods),
-		cmocka_unit_test(test_bad_orders),
-		cmocka_unit_test(test_idle),
-		cmocka_unit_test(test_while_connected),
-		cmocka_unit_test(test_looks),
-		cmocka_unit_test(test_stopped_where_nobody_sees_it),
-		cmocka_unit_test(test_stop_of_a_former_life),
-		cmocka_unit_test(test_stuck),
-		cmocka_unit_test(test_progress),
-		cmocka_unit_test(test_stopped_where_nobody_saw_it),
-		cmocka_unit_test(test_settled),
-		cmocka_unit_test(test_config_changed),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

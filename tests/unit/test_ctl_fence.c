@@ -6,11 +6,8 @@
 #include "agent/api/fence.h"
 #include "agent/api/internal.h"
 #include "agent/guard/watchdog.h"
+#include "tests/unit/test.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -306,7 +303,7 @@ static void ask(struct api *api, struct ctl_call *call, const char *parameters,
 
 /* ---- over all ---- */
 
-static void test_check_over_all(void **state)
+TEST(check_over_all)
 {
 	enum { U = FENCE_CHECK_UNKNOWN, N, D, E, X = FENCE_CHECK_NONE };
 	static const struct {
@@ -328,7 +325,6 @@ static void test_check_over_all(void **state)
 		{{200, X, N}, 7, FENCE_CHECK_NORMAL},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct core_fence_info info = {0};
 
@@ -339,12 +335,11 @@ static void test_check_over_all(void **state)
 
 /* ---- what is shown ---- */
 
-static void test_status(void **state)
+TEST(status)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	world.fence[1].state = FENCE_RUNNING;
 	world.fence[1].executor = 0;
 	world.fence[1].level = 1;
@@ -385,12 +380,11 @@ static void test_status(void **state)
 }
 
 /* Level and try are known of our own work only; a success forgets the failures before it. */
-static void test_status_elsewhere(void **state)
+TEST(status_elsewhere)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	world.fence[1].state = FENCE_RUNNING;
 	world.fence[1].executor = 2;
 	world.records[0].verb = FENCE_VERB_OFF;
@@ -403,7 +397,7 @@ static void test_status_elsewhere(void **state)
 }
 
 /* An order that has failed is no news any more when its target is heard, or off. */
-static void test_over(void **state)
+TEST(over)
 {
 	static const struct {
 		uint8_t state, peer;
@@ -421,7 +415,6 @@ static void test_over(void **state)
 	struct api *api = new_api();
 	struct core_fence_info info;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		world.fence[1].state = cases[i].state;
 		world.fence[1].executor = 0;
@@ -438,12 +431,11 @@ static void test_over(void **state)
 	free_api(api);
 }
 
-static void test_short_status(void **state)
+TEST(short_status)
 {
 	struct api *api = new_api();
 	json_t *rows;
 
-	(void)state;
 	world.fence[1].off = 7;
 	world.fence[1].confirmed_by_person = true;
 	rows = status_fencing(api, HA_TIME_ZERO);
@@ -473,11 +465,10 @@ static void watchdog_is(struct api *api, const char *expected, const char *text)
 	json_decref(json);
 }
 
-static void test_watchdog(void **state)
+TEST(watchdog)
 {
 	struct api *api = new_api();
 
-	(void)state;
 	watchdog_is(api, "off", NULL);
 	world.watchdog = (struct watchdog_status){.device = "/dev/watchdog", .error = "in use"};
 	watchdog_is(api, "refused", "in use");
@@ -489,12 +480,11 @@ static void test_watchdog(void **state)
 	free_api(api);
 }
 
-static void test_history(void **state)
+TEST(history)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {0};
 
-	(void)state;
 	ask(api, &call, "{}", ctl_fence_history);
 	assert_int_equal(json_array_size(json_object_get(call.last, "orders")), 3);
 	is_text(call.last, "orders.0.server", "n2");
@@ -532,14 +522,13 @@ static const struct {
 	{"io.holdfast.Agent.FenceTest", FENCE_VERB_TEST, "done"},
 };
 
-static void test_orders(void **state)
+TEST(orders)
 {
 	static const struct fence_step step = {
 		.level = 1, .device = "pdu", .plug = "3", .step = "off", .ok = true, .text = "off"};
 	struct fence_end end = {.level = 1, .power = FENCE_READ_OFF, .took_us = 9, .text = "t"};
 	struct api *api = new_api();
 
-	(void)state;
 	for (size_t i = 0; i < 2 * sizeof orders / sizeof *orders; i++) {
 		struct ctl_call call = {.more = i % 2 == 0};
 
@@ -579,13 +568,12 @@ static void refused(struct api *api, const char *parameters, const char *error, 
 	done(&call);
 }
 
-static void test_refused(void **state)
+TEST(refused)
 {
 	struct api *api = new_api();
 	struct ctl_call calls[40] = {0};
 	size_t n;
 
-	(void)state;
 	refused(api, "{}", "invalid", NULL);
 	refused(api, "{\"server\":1}", "invalid", NULL);
 	refused(api, "{\"server\":\"n9\"}", "io.holdfast.Agent.NoSuchServer", NULL);
@@ -606,29 +594,15 @@ static void test_refused(void **state)
 	free_api(api);
 }
 
-static void test_gone(void **state)
+TEST(gone)
 {
 	struct api *api = new_api();
 	struct ctl_call call = {.more = true}, other = {0};
 
-	(void)state;
 	ask(api, &call, "{\"server\":\"n2\"}", ctl_fence_order);
 	assert_false(ctl_fence_gone(api, &other));
 	assert_true(ctl_fence_gone(api, &call));
 	assert_int_equal(world.n_forgotten, 1);
 	assert_false(ctl_fence_gone(api, &call));
 	free_api(api);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_check_over_all),	 cmocka_unit_test(test_status),
-		cmocka_unit_test(test_status_elsewhere), cmocka_unit_test(test_over),
-		cmocka_unit_test(test_short_status),	 cmocka_unit_test(test_watchdog),
-		cmocka_unit_test(test_history),		 cmocka_unit_test(test_orders),
-		cmocka_unit_test(test_refused),		 cmocka_unit_test(test_gone),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 #include <sys/resource.h>
 
 /* A large reply goes out in parts as the reader takes it. */
-static void test_big_reply(void **state)
+TEST(big_reply, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -23,7 +23,7 @@ static void test_big_reply(void **state)
 }
 
 /* Requests whose replies are not read are not even started: one reply waits, not a thousand. */
-static void test_unread_replies_stop_requests(void **state)
+TEST(unread_replies_stop_requests, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -40,7 +40,7 @@ static void test_unread_replies_stop_requests(void **state)
 	raw_close(&raw);
 }
 
-static void test_slow_by_time(void **state)
+TEST(slow_by_time, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw slow, other;
@@ -87,7 +87,7 @@ static void test_slow_by_time(void **state)
 	raw_close(&other);
 }
 
-static void test_slow_by_queue(void **state)
+TEST(slow_by_queue, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw slow = raw_connect();
@@ -114,7 +114,7 @@ static void test_slow_by_queue(void **state)
 }
 
 /* A final reply that does not fit drops the client, and it is not told that it has gone. */
-static void test_reply_too_big(void **state)
+TEST(reply_too_big, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -126,7 +126,7 @@ static void test_reply_too_big(void **state)
 	raw_close(&raw);
 }
 
-static void test_client_gone(void **state)
+TEST(client_gone, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct raw raw = raw_connect();
@@ -199,7 +199,7 @@ static int child_flood(void)
 }
 
 /* The agent's own timers go on, and nothing is left behind. */
-static void test_flood(void **state)
+TEST(flood, setup, teardown)
 {
 	struct fixture *f = *state;
 	sd_event_source *tick;
@@ -224,7 +224,7 @@ static void test_flood(void **state)
 }
 
 /* Without descriptors clients wait; nothing spins, and it goes on when there are some again. */
-static void test_out_of_descriptors(void **state)
+TEST(out_of_descriptors, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct rlimit limit, low;
@@ -250,12 +250,5 @@ static void test_out_of_descriptors(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		TEST(big_reply),     TEST(unread_replies_stop_requests),
-		TEST(slow_by_time),  TEST(slow_by_queue),
-		TEST(reply_too_big), TEST(client_gone),
-		TEST(flood),	     TEST(out_of_descriptors),
-	};
-
-	return cmocka_run_group_tests(tests, make_directory, remove_directory);
+	return tests_run(make_directory, remove_directory);
 }

@@ -4,7 +4,7 @@
 
 /* ---- the socket file ---- */
 
-static void test_socket_file(void **state)
+TEST(socket_file, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct ctl_server_config config = test_config(f);
@@ -42,7 +42,7 @@ static void test_socket_file(void **state)
 	assert_int_equal(unlink(path), 0);
 }
 
-static void test_bad_paths(void **state)
+TEST(bad_paths, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct ctl_server_config config = test_config(f);
@@ -65,7 +65,7 @@ static void test_bad_paths(void **state)
 }
 
 /* Sockets of other programs: the same files, and the same rights for who connects. */
-static void test_local_sockets(void **state)
+TEST(local_sockets, setup, teardown)
 {
 	struct ctl_listener listener, second;
 	struct ctl_groups groups = {0};
@@ -73,7 +73,6 @@ static void test_local_sockets(void **state)
 	struct ctl_peer peer;
 	int fd, other;
 
-	(void)state;
 	assert_int_equal(ctl_peer_path(path, &beside), 0);
 	assert_int_equal(strncmp(beside.sun_path, path, strlen(directory)), 0);
 	assert_string_equal(strrchr(beside.sun_path, '/'), "/" CTL_PEER_SOCKET);
@@ -153,7 +152,7 @@ static int child_client(void)
 	return 0;
 }
 
-static void test_client(void **state)
+TEST(client, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -164,7 +163,7 @@ static void test_client(void **state)
 }
 
 /* What a client makes of a server that does not speak Varlink, or stops in the middle. */
-static void test_client_bad_server(void **state)
+TEST(client_bad_server, setup, teardown)
 {
 	static const struct {
 		const char *bytes;
@@ -219,10 +218,5 @@ static void test_client_bad_server(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		TEST(socket_file), TEST(bad_paths),	    TEST(local_sockets),
-		TEST(client),	   TEST(client_bad_server),
-	};
-
-	return cmocka_run_group_tests(tests, make_directory, remove_directory);
+	return tests_run(make_directory, remove_directory);
 }

@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <sched.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -13,9 +12,8 @@
 #include <sys/mount.h>
 #include <sys/wait.h>
 
-#include <cmocka.h>
-
 #include "scsi_target.h"
+#include "tests/unit/test.h"
 
 struct fixture {
 	char folder[64], device[64], mount_point[80], note[80], why[MOUNT_WHY_SIZE];
@@ -86,7 +84,7 @@ static int teardown(void **state)
 #define stop(f)	 mount_stop(&(f)->wanted, (f)->why)
 #define look(f)	 mount_look(&(f)->wanted, true, (f)->why)
 
-static void test_mount(void **state)
+TEST(mount, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -113,7 +111,7 @@ static void run_user(const struct fixture *f, const char *user, char pid[static 
 }
 
 /* Processes that use it, that are in it, or have it mounted as containers do. */
-static void test_users(void **state)
+TEST(users, setup, teardown)
 {
 	static const char *const users[] = {
 		"cd $M && exec sleep 1000 >&- 2>&-",
@@ -135,7 +133,7 @@ static void test_users(void **state)
 }
 
 /* Another file system is lent to it, as /dev is to a chroot: its users are no users of ours. */
-static void test_lent(void **state)
+TEST(lent, setup, teardown)
 {
 	struct fixture *f = *state;
 	char pid[2][16], script[80];
@@ -151,7 +149,7 @@ static void test_lent(void **state)
 }
 
 /* When a path to the disk fails udev takes its links away, and the file system is written to. */
-static void test_link(void **state)
+TEST(link, setup, teardown)
 {
 	struct fixture *f = *state;
 	char link[80];
@@ -177,7 +175,7 @@ static void test_link(void **state)
 	do_(f, "umount $M");
 }
 
-static void test_refused(void **state)
+TEST(refused, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct mount none = f->wanted, other = f->wanted;
@@ -211,7 +209,7 @@ static void test_refused(void **state)
 }
 
 /* Mounted within it, and over it. */
-static void test_nested(void **state)
+TEST(nested, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -233,7 +231,7 @@ static void test_nested(void **state)
 }
 
 /* ext4 makes itself read-only when the disk errs, and remembers that it must be checked. */
-static void test_errors(void **state)
+TEST(errors, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -253,7 +251,7 @@ static void test_errors(void **state)
 }
 
 /* The image of a node that lost its power: only if just that one is off the wait is not needed. */
-static void test_taken_over(void **state)
+TEST(taken_over, setup, teardown)
 {
 	struct fixture *f = *state;
 	char host[80] = "", off[200], dead[64] = "";
@@ -281,7 +279,7 @@ static void test_taken_over(void **state)
 }
 
 /* By the disk's word: who has lost it finds out, ends what uses it, and does not take it back. */
-static void test_reserved(void **state)
+TEST(reserved, setup, teardown)
 {
 	struct fixture *f = *state;
 	const uint64_t other = reserve_key("c", "n2", 8);
@@ -340,7 +338,7 @@ static void test_reserved(void **state)
 }
 
 /* One of several devices of btrfs: not all could be reserved. */
-static void test_parts(void **state)
+TEST(parts, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -356,7 +354,7 @@ static void test_parts(void **state)
 }
 
 /* What was mounted before a reboot is not ours because of it. */
-static void test_reboot(void **state)
+TEST(reboot, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -368,7 +366,7 @@ static void test_reboot(void **state)
 }
 
 /* A volume group is reserved before it is activated, and what stands on a disk by that disk. */
-static void test_reserved_group(void **state)
+TEST(reserved_group, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct reserve_disks disks = {0}, group = {0};
@@ -392,7 +390,7 @@ static void test_reserved_group(void **state)
 }
 
 /* A logical volume appears when it is activated. This machine may have none: a script does it. */
-static void test_lvm(void **state)
+TEST(lvm, setup, teardown)
 {
 	struct fixture *f = *state;
 	char path[512], volume[80];
@@ -417,17 +415,4 @@ static void test_lvm(void **state)
 	assert_int_equal(stop(f), MOUNT_DONE);
 	assert_int_equal(access(volume, F_OK), -1);
 	assert_int_equal(stop(f), MOUNT_DONE);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(test_##name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(mount),  TEST(users),  TEST(lent),	      TEST(link),     TEST(refused),
-		TEST(nested), TEST(errors), TEST(taken_over), TEST(reserved), TEST(reserved_group),
-		TEST(reboot), TEST(parts),  TEST(lvm),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

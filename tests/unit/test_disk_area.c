@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What stands on a quorum disk, byte for byte (docs/disk.md, "On the disk"). */
 #include "disk/area.h"
+#include "tests/unit/test.h"
 #include "util/codec.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #define ID 0x0123456789abcdefULL
 
@@ -34,12 +32,11 @@ static void sign(uint8_t *block)
 	codec_checksum(&c, block);
 }
 
-static void test_label(void **state)
+TEST(label)
 {
 	uint8_t block[AREA_BLOCK];
 	struct area_label got;
 
-	(void)state;
 	area_encode_label(&label, block);
 	expect_bytes(block, "484671756f72756d"
 			    "0000000100000000"
@@ -60,7 +57,7 @@ static void test_label(void **state)
 	assert_int_equal(area_decode_label(block, &got), -EBADMSG);
 }
 
-static void test_id(void **state)
+TEST(id)
 {
 	static const char *const bad[] = {"",
 					  "123",
@@ -73,7 +70,6 @@ static void test_id(void **state)
 	char text[AREA_ID_SIZE];
 	uint64_t id = 1;
 
-	(void)state;
 	assert_int_equal(area_parse_id("0123456789abcdef", &id), 0);
 	assert_true(id == ID);
 	assert_string_equal(area_format_id(text, id), "0123456789abcdef");
@@ -83,11 +79,10 @@ static void test_id(void **state)
 }
 
 /* None lies over another one, nor over the label. */
-static void test_places(void **state)
+TEST(places)
 {
 	static bool used[AREA_BYTES / AREA_BLOCK] = {true};
 
-	(void)state;
 	for (enum area_kind kind = 0; kind < AREA_KIND_COUNT_; kind++)
 		for (unsigned int i = 0; i < 2 * NODES_MAX; i++) {
 			uint64_t at = area_place_at(kind, i / 2, i % 2);
@@ -123,12 +118,11 @@ static const struct area_record slot = {
 		 .fit = true},
 };
 
-static void test_slot(void **state)
+TEST(slot)
 {
 	uint8_t block[AREA_BLOCK], none[AREA_BLOCK] = {0};
 	struct area_record got;
 
-	(void)state;
 	memset(block, 0xff, sizeof block);
 	area_encode(ID, AREA_SLOT, &slot, block);
 	expect_bytes(block, "4846717300000000"
@@ -164,13 +158,12 @@ static void test_slot(void **state)
 }
 
 /* Whoever made the checksum right: nothing of it makes the core go round to 0. */
-static void test_values(void **state)
+TEST(values)
 {
 	static const size_t high[] = {24, 32, 72, 88, 96, 112, 120}; /* numbers with a limit */
 	uint8_t block[AREA_BLOCK];
 	struct area_record got;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof high / sizeof *high; i++) {
 		area_encode(ID, AREA_SLOT, &slot, block);
 		block[high[i]] = 0x80;
@@ -183,13 +176,12 @@ static void test_values(void **state)
 	assert_int_equal(area_decode(ID, AREA_SLOT, block, &got), AREA_DAMAGED);
 }
 
-static void test_order_and_state(void **state)
+TEST(order_and_state)
 {
 	static uint8_t place[AREA_PLACE_MAX];
 	struct area_record order = {.serial = 1, .order = {.incarnation = 5, .by = 3}};
 	struct area_record got;
 
-	(void)state;
 	area_encode(ID, AREA_ORDER, &order, place);
 	expect_bytes(place, "4846716f");
 	expect_bytes(place + 72, "00000000000000050300");
@@ -203,15 +195,4 @@ static void test_order_and_state(void **state)
 	assert_int_equal(got.serial, slot.serial);
 	place[AREA_PLACE_MAX - 1]++;
 	assert_int_equal(area_decode(ID, AREA_STATE, place, &got), AREA_DAMAGED);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_label),  cmocka_unit_test(test_id),
-		cmocka_unit_test(test_places), cmocka_unit_test(test_slot),
-		cmocka_unit_test(test_values), cmocka_unit_test(test_order_and_state),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The agent's side of the quorum disk. Its program is this one, which does as the name of the
  * device says. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "agent/peers/disk_link.h"
 #include "include/store.h"
 #include "tests/unit/host_world.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 #include "util/program.h"
 
@@ -164,7 +161,7 @@ static void expect_answer(struct fixture *f, uint32_t round)
 	assert_true(e.disk.beats[0].number == round && e.disk.order.incarnation == 5);
 }
 
-static void test_answers(void **state)
+TEST(answers, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -188,7 +185,7 @@ static void expect_failure(struct fixture *f, uint32_t round, const char *why)
 	assert_string_equal(disk_link_problem(f->link), why);
 }
 
-static void test_fails(void **state)
+TEST(fails, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -199,7 +196,7 @@ static void test_fails(void **state)
 }
 
 /* It is answered for, and another one takes its place. */
-static void test_dies(void **state)
+TEST(dies, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -219,7 +216,7 @@ static void test_dies(void **state)
 }
 
 /* What another node has decided must not be passed over. */
-static void test_garbage(void **state)
+TEST(garbage, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -228,7 +225,7 @@ static void test_garbage(void **state)
 	expect_failure(f, 1, "what node n2 has written there cannot be read");
 }
 
-static void test_none(void **state)
+TEST(none, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -241,16 +238,9 @@ static void test_none(void **state)
 	assert_string_equal(disk_link_problem(f->link), "");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
 int main(int argc, char **argv)
 {
-	const struct CMUnitTest tests[] = {
-		TEST(test_answers), TEST(test_fails), TEST(test_dies),
-		TEST(test_garbage), TEST(test_none),
-	};
-
 	if (argc > 2 && strcmp(argv[1], "quorum") == 0)
 		return be_program(argv[2]);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

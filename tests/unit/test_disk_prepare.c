@@ -3,12 +3,12 @@
  * is. */
 #include "disk/quorum.h"
 
+#include "tests/unit/test.h"
 #include "util/hash.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -18,8 +18,6 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-
-#include <cmocka.h>
 
 struct fixture {
 	char folder[64], device[2][64]; /* both are the same file, as on two nodes */
@@ -99,7 +97,7 @@ static uint32_t checksum(const struct fixture *f, off_t from)
 
 #define init(f, force) prepare_init(&(f)->medium, &(f)->label, force)
 
-static void test_made(void **state)
+TEST(made, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct area_label label;
@@ -132,7 +130,7 @@ static void test_made(void **state)
 	assert_int_equal(init(f, false), 0); /* what is left is ours */
 }
 
-static void test_refused(void **state)
+TEST(refused, setup, teardown)
 {
 	static const struct {
 		const char *script;
@@ -225,7 +223,7 @@ static uint64_t do_round(int socket, uint8_t node, uint64_t number)
 	return reply.beats[!node].number;
 }
 
-static void test_in_use(void **state)
+TEST(in_use, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct medium second = {.device = f->device[1]};
@@ -267,7 +265,7 @@ static void take_part(int socket, uint8_t node, volatile uint64_t finished[2])
 	}
 }
 
-static void test_together(void **state)
+TEST(together, setup, teardown)
 {
 	struct fixture *f = *state;
 	volatile uint64_t *finished = mmap(NULL, 2 * sizeof *finished, PROT_READ | PROT_WRITE,
@@ -297,7 +295,7 @@ static const char *text_of(const json_t *list, size_t i, const char *name)
 	return json_string_value(json_object_get(json_array_get(list, i), name));
 }
 
-static void test_shown(void **state)
+TEST(shown, setup, teardown)
 {
 	struct fixture *f = *state;
 	json_t *shown, *list;
@@ -336,14 +334,4 @@ static void test_shown(void **state)
 	assert_int_equal(show(&f->medium, false, &shown), 0);
 	assert_string_equal(text_of(json_object_get(shown, "nodes"), 0, "condition"), "damaged");
 	json_decref(shown);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(test_##name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {TEST(made), TEST(refused), TEST(in_use), TEST(together),
-					   TEST(shown)};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

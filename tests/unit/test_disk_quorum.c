@@ -6,15 +6,13 @@
 #include "disk/quorum.h"
 #include "tests/unit/faulty_disk.h"
 
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <sched.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
-
-#include <cmocka.h>
 
 #define ID	    0x0123456789abcdefULL
 #define SOON_S	    20
@@ -179,7 +177,7 @@ static const struct disk_task only_read = {.order_to = NODE_NONE, .timeout_us = 
 
 #define assert_beat(a, b) assert_memory_equal(&(a), &(b), sizeof(struct disk_beat))
 
-static void test_rounds(void **state)
+TEST(rounds, setup, teardown)
 {
 	struct rig *r = *state;
 	struct disk_task task = task_of(1);
@@ -204,7 +202,7 @@ static void test_rounds(void **state)
 	assert_int_equal(reply.order.by, 1);
 }
 
-static void test_states(void **state)
+TEST(states, setup, teardown)
 {
 	struct rig *r = *state;
 	struct disk_task task = task_of(1), asks = {.rows = true, .order_to = NODE_NONE};
@@ -297,7 +295,7 @@ static unsigned int count_calls(struct rig *r)
 	return r->disk->calls;
 }
 
-static void test_every_call(void **state)
+TEST(every_call, setup, teardown)
 {
 	struct rig *r = *state;
 	unsigned int n = count_calls(r), least;
@@ -312,7 +310,7 @@ static void test_every_call(void **state)
 }
 
 /* One that fails, and another one soon after, when the disk has just been opened anew. */
-static void test_two_calls(void **state)
+TEST(two_calls, setup, teardown)
 {
 	struct rig *r = *state;
 	unsigned int n = count_calls(r);
@@ -328,7 +326,7 @@ static void test_two_calls(void **state)
 
 /* ---- damage (rule B2a) ---- */
 
-static void test_damage(void **state)
+TEST(damage, setup, teardown)
 {
 	struct rig *r = *state;
 	struct disk_task one = task_of(1), two = task_of(2);
@@ -394,7 +392,7 @@ static void set_back(struct rig *r, uint64_t number, bool away)
 		assert_int_equal(go(r, 0, &task, &reply), 0);
 }
 
-static void test_older(void **state)
+TEST(older, setup, teardown)
 {
 	struct rig *r = *state;
 
@@ -405,7 +403,7 @@ static void test_older(void **state)
 
 /* ---- a disk that hangs ---- */
 
-static void test_hang(void **state)
+TEST(hang, setup, teardown)
 {
 	const struct timespec step = {.tv_nsec = 1000000};
 	struct rig *r = *state;
@@ -435,7 +433,7 @@ static void test_hang(void **state)
 	assert_beat(reply.beats[0], new.beat);
 }
 
-static void test_away(void **state)
+TEST(away, setup, teardown)
 {
 	struct rig *r = *state;
 	struct disk_task task = task_of(1);
@@ -465,7 +463,7 @@ static void expect_refused(struct rig *r, int result, const char *text)
 	assert_int_equal(r->disk->writes, writes);
 }
 
-static void test_refused(void **state)
+TEST(refused, setup, teardown)
 {
 	struct rig *r = *state;
 	struct disk_task task = task_of(1);
@@ -492,16 +490,4 @@ static void test_refused(void **state)
 	expect_refused(r, -ENOSPC, "is smaller than its label says");
 	r->disk->size *= 2;
 	assert_int_equal(go(r, 0, &task, &reply), 0);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(test_##name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(rounds), TEST(states), TEST(every_call), TEST(two_calls), TEST(damage),
-		TEST(hang),   TEST(away),   TEST(refused),    TEST(older),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* How long a disk waits when it has gone, as a tree like /sys has it. */
 #include "resource/disk_waits.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 static char sys[] = "/tmp/hf-waits-XXXXXX";
 
@@ -57,7 +55,7 @@ static void set_session(const char *limit)
 	assert_int_equal(system(command), 0);
 }
 
-static void test_waits(void **state)
+TEST(waits)
 {
 	static const struct {
 		const char *session, *name;
@@ -73,7 +71,6 @@ static void test_waits(void **state)
 		{"off", "nothing", 0, ""},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct disk_waits waits;
 
@@ -89,7 +86,5 @@ static void test_waits(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_waits)};
-
-	return cmocka_run_group_tests(tests, set_up, tear_down);
+	return tests_run(set_up, tear_down);
 }

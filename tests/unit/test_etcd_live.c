@@ -4,14 +4,10 @@
  * when the password changes, and when nobody knows names any more; it leaves no history behind.
  * Root, for its own /etc/hosts and network.
  */
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <setjmp.h>
-#include <cmocka.h>
 
 #include "agent/peers/etcd.h"
 #include "include/etcd.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <arpa/inet.h>
@@ -210,9 +206,81 @@ static int teardown(void **)
 	return system(command);
 }
 
+/* Asked of etcd itself. */
+static bool is_kept(uint64_t revision)
+{
+	char command[256];
+
+	(void)snprintf(command, sizeof command,
+		       "curl -s -m 20 -o range " URL
+		       "/v3/kv/range -d '{\"key\":\"AA==\",\"revision\":%" PRIu64 "}'",
+		       revision);
+	run(command);
+	if (system("grep -q 'has been compacted' range") == 0)
+		return false;
+	run("grep -q header range");
+	return true;
+}
+
+/* What a new configuration names is asked before it is put in force (rule C8 of operations.md). */
+TEST(tried)
+{
+	char *good[] = {(char[]){URL}, NULL}, *wrong[] = {(char[]){"http://127.0.0.1:9"}, NULL};
+	struct config *config = calloc(1, sizeof *config);
+	char here[] = HERE, there[] = THERE, pair[] = HERE, why[ETCD_TEXT_SIZE];
+
+	assert_non_null(config);
+	config->managed.uuid = here;
+	config->n_sites = 1;
+	config->sites[0].uuid = pair;
+	config->sites[0].cluster_uuid = there;
+	config->site.lease_us = 5 * USEC_PER_SEC;
+	config->site.etcd = good;
+	if (!etcd_answers(config, why))
+		fail_msg("%s", why);
+	config->site.etcd = wrong;
+	assert_false(etcd_answers(config, why));
+	assert_non_null(strstr(why, "connect"));
+	free(config);
+}
+
+/* What is older than an hour goes, and what is newer stays: others may watch it. */
+TEST(history)
+{
+	uint64_t old, newer;
+
+	start_process(URL, "");
+	renews();
+	old = t.record.revision;
+	renews();
+	for (int hour = 0; hour < 2; hour++) {
+		assert_true(is_kept(old));
+		newer = t.record.revision;
+		skip_s(3600);
+		renews();
+		renews(); /* it compacts after it has answered */
+	}
+	assert_false(is_kept(old));
+	assert_true(is_kept(newer));
+}
+
+/* With the alarm that etcd raises when it has no room. */
+TEST(full)
+{
+	start_process(URL, "");
+	renews();
+	run(CALL
+	    "maintenance/alarm -d '{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
+	assert_true(renew() < 0);
+	run(CALL
+	    "maintenance/alarm -d '{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
+	assert_string_equal(t.why, "it is full. Run there: etcdctl defrag; etcdctl alarm disarm");
+	renews();
+}
+
 /* In this order nothing stops: the user in our configuration, then logins in etcd; the new password
  * above the old one in the file, then in etcd. */
-static void test_logins(void **)
+TEST(logins)
 {
 	write_file("password", "one\n");
 	start_process(URL, "hf");
@@ -244,7 +312,7 @@ static void test_logins(void **)
 }
 
 /* Its member restarts while no name server answers, and another configuration is applied. */
-static void test_names(void **)
+TEST(names)
 {
 	start_process("http://etcd.example:23979", "");
 	renews();
@@ -260,7 +328,7 @@ static void test_names(void **)
 }
 
 /* The name server takes questions and answers none, for a week. */
-static void test_silent_name_server(void **)
+TEST(silent_name_server)
 {
 	const struct sockaddr_in address = {AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}, {0}};
 	struct pollfd server = {.events = POLLIN};
@@ -287,87 +355,9 @@ static void test_silent_name_server(void **)
 	assert_int_equal(close(server.fd), 0);
 }
 
-/* Asked of etcd itself. */
-static bool is_kept(uint64_t revision)
-{
-	char command[256];
-
-	(void)snprintf(command, sizeof command,
-		       "curl -s -m 20 -o range " URL
-		       "/v3/kv/range -d '{\"key\":\"AA==\",\"revision\":%" PRIu64 "}'",
-		       revision);
-	run(command);
-	if (system("grep -q 'has been compacted' range") == 0)
-		return false;
-	run("grep -q header range");
-	return true;
-}
-
-/* What is older than an hour goes, and what is newer stays: others may watch it. */
-static void test_history(void **)
-{
-	uint64_t old, newer;
-
-	start_process(URL, "");
-	renews();
-	old = t.record.revision;
-	renews();
-	for (int hour = 0; hour < 2; hour++) {
-		assert_true(is_kept(old));
-		newer = t.record.revision;
-		skip_s(3600);
-		renews();
-		renews(); /* it compacts after it has answered */
-	}
-	assert_false(is_kept(old));
-	assert_true(is_kept(newer));
-}
-
-/* With the alarm that etcd raises when it has no room. */
-static void test_full(void **)
-{
-	start_process(URL, "");
-	renews();
-	run(CALL
-	    "maintenance/alarm -d '{\"action\":\"ACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
-	assert_true(renew() < 0);
-	run(CALL
-	    "maintenance/alarm -d '{\"action\":\"DEACTIVATE\",\"alarm\":\"NOSPACE\"}' >/dev/null");
-	assert_string_equal(t.why, "it is full. Run there: etcdctl defrag; etcdctl alarm disarm");
-	renews();
-}
-
-/* What a new configuration names is asked before it is put in force (rule C8 of operations.md). */
-static void test_tried(void **)
-{
-	char *good[] = {(char[]){URL}, NULL}, *wrong[] = {(char[]){"http://127.0.0.1:9"}, NULL};
-	struct config *config = calloc(1, sizeof *config);
-	char here[] = HERE, there[] = THERE, pair[] = HERE, why[ETCD_TEXT_SIZE];
-
-	assert_non_null(config);
-	config->managed.uuid = here;
-	config->n_sites = 1;
-	config->sites[0].uuid = pair;
-	config->sites[0].cluster_uuid = there;
-	config->site.lease_us = 5 * USEC_PER_SEC;
-	config->site.etcd = good;
-	if (!etcd_answers(config, why))
-		fail_msg("%s", why);
-	config->site.etcd = wrong;
-	assert_false(etcd_answers(config, why));
-	assert_non_null(strstr(why, "connect"));
-	free(config);
-}
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_tried), cmocka_unit_test(test_history),
-		cmocka_unit_test(test_full),  cmocka_unit_test(test_logins),
-		cmocka_unit_test(test_names), cmocka_unit_test(test_silent_name_server),
-	};
-
 	if (access(ETCD, X_OK) < 0 && system("command -v etcd >/dev/null") != 0)
 		return 77; /* packaging/install-deps takes it out of its package */
-	return cmocka_run_group_tests(tests, setup, teardown);
+	return tests_run(setup, teardown);
 }

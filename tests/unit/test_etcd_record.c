@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The record that two sites share, as etcd's JSON interface carries it (docs/sites.md, Z2). */
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <setjmp.h>
-#include <cmocka.h>
 
 #include "include/etcd.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -71,7 +67,7 @@ static int answer(const char *value, bool written, bool off, struct etcd_state *
 	return etcd_parse_reply(&settings, text, ret);
 }
 
-static void test_round(void **state)
+TEST(round)
 {
 	const struct etcd_round round = {.kind = ETCD_ROUND,
 					 .write = true,
@@ -89,7 +85,6 @@ static void test_round(void **state)
 	size_t n = sizeof value;
 	const char *coded;
 
-	(void)state;
 	compare = json_array_get(json_object_get(json, "compare"), 0);
 	assert_string_equal(json_string_value(json_object_get(compare, "mod_revision")), "16");
 	put = json_object_get(json_array_get(json_object_get(json, "success"), 0), "request_put");
@@ -138,14 +133,13 @@ static void read_of(const struct etcd_settings *by, const struct site_record *re
 	free(text);
 }
 
-static void test_read(void **state)
+TEST(read)
 {
 	const struct etcd_settings other = {
 		.pair = PAIR, .site = {THERE, HERE}, .writer = 6, .secret = "that both have"};
 	const struct site_record record = {.term = 3, .ours = true, .held = true, .wait_us = 8000};
 	struct etcd_state s;
 
-	(void)state;
 	assert_int_equal(answer(NULL, false, false, &s), 0);
 	assert_int_equal(s.record.revision, 0);
 	read_of(&other, &record, true, &s);
@@ -156,13 +150,12 @@ static void test_read(void **state)
 
 /* Who may write to etcd has what both sites have written, and not what they share: he can put old
  * records back, and make new ones as a third site would. */
-static void test_stranger(void **state)
+TEST(stranger)
 {
 	struct etcd_settings other = settings;
 	const struct site_record record = {.term = 3, .ours = true, .wait_us = 8000};
 	struct etcd_state s;
 
-	(void)state;
 	read_of(&settings, &record, false, &s);
 	assert_int_equal(s.record.term, 3);
 	for (int again = 0; again < 2; again++) { /* over the present one, or after removing it */
@@ -179,7 +172,7 @@ static void test_stranger(void **state)
 }
 
 /* Somebody has edited it, or it belongs to others: it says nothing, and why is told. */
-static void test_damaged(void **state)
+TEST(damaged)
 {
 	static const char *const bad[] = {"",
 					  "{",
@@ -194,7 +187,6 @@ static void test_damaged(void **state)
 					  "\",\"wait_ms\":9223372036854775807}"};
 	struct etcd_state s;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
 		assert_int_equal(answer(bad[i], false, false, &s), 0);
 		assert_int_equal(s.record.term, 0);
@@ -206,11 +198,10 @@ static void test_damaged(void **state)
 	assert_int_equal(etcd_parse_reply(&settings, "{\"responses\":[{},{}]}", &s), -EBADMSG);
 }
 
-static void test_by_itself(void **state)
+TEST(by_itself)
 {
 	struct etcd_state s = {.since_s = 1000};
 
-	(void)state;
 	assert_false(etcd_may_fail_over(&settings, &s, 1599));
 	assert_true(etcd_may_fail_over(&settings, &s, 1600));
 	s.automatic = 2;
@@ -221,12 +212,11 @@ static void test_by_itself(void **state)
 }
 
 /* Of what was renewed for hours etcd keeps one. */
-static void test_history(void **state)
+TEST(history)
 {
 	struct etcd_history h = {.revision = 0};
 	ha_time now = {USEC_PER_SEC};
 
-	(void)state;
 	assert_int_equal(etcd_old_revision(&h, 10, now), 0);
 	assert_int_equal(etcd_old_revision(&h, 20, ha_time_add(now, 3599 * USEC_PER_SEC)), 0);
 	now = ha_time_add(now, 3600 * USEC_PER_SEC);
@@ -236,11 +226,10 @@ static void test_history(void **state)
 }
 
 /* Long before it is full. */
-static void test_size(void **state)
+TEST(size)
 {
 	char text[ETCD_TEXT_SIZE];
 
-	(void)state;
 	etcd_print_size("{\"version\":\"3.4.23\",\"dbSize\":\"20480\"}", text);
 	assert_string_equal(text, "");
 	etcd_print_size("{\"dbSize\":\"1900000000\"}", text);
@@ -254,26 +243,13 @@ static void test_size(void **state)
 }
 
 /* It ends with the agent. */
-static void test_process(void **state)
+TEST(process)
 {
 	int fds[2];
 
-	(void)state;
 	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, fds), 0);
 	assert_int_equal(send(fds[0], &settings, sizeof settings, 0), sizeof settings);
 	(void)close(fds[0]);
 	assert_int_equal(etcd_run(fds[1]), 0);
 	(void)close(fds[1]);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_round),	  cmocka_unit_test(test_read),
-		cmocka_unit_test(test_stranger),  cmocka_unit_test(test_damaged),
-		cmocka_unit_test(test_by_itself), cmocka_unit_test(test_history),
-		cmocka_unit_test(test_size),	  cmocka_unit_test(test_process),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

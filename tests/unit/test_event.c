@@ -1,17 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "include/core.h"
 #include "include/event.h"
+#include "tests/unit/test.h"
 #include "util/utf8.h"
 
 #include <ctype.h>
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 /* `userdata`: the only resource. */
 static const char *name_of(void *userdata, enum names_kind kind, uint16_t index)
@@ -61,12 +59,11 @@ static size_t read_header_ids(struct event_info ids[], size_t max)
 	return n;
 }
 
-static void test_every_id_has_its_row(void **state)
+TEST(every_id_has_its_row)
 {
 	struct event_info ids[256] = {0};
 	size_t n = read_header_ids(ids, 256);
 
-	(void)state;
 	assert_true(n > 80);
 	for (size_t i = 0; i < n; i++) {
 		const struct event_info *row = event_info_at(i);
@@ -109,12 +106,11 @@ static void check_row(const struct event_info *row)
 	assert_null(strstr(text + 1, "{text}"));
 }
 
-static void test_rows_are_well_formed(void **state)
+TEST(rows_are_well_formed)
 {
 	const struct event_info *row;
 	char buf[512];
 
-	(void)state;
 	for (size_t i = 0; (row = event_info_at(i)); i++) {
 		struct event event = blank(row->id);
 
@@ -333,11 +329,10 @@ static const struct format_case text_cases[] = {
 	{{.id = 999}, "event 999", NULL},
 };
 
-static void test_texts(void **state)
+TEST(texts)
 {
 	char buf[512];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof text_cases / sizeof text_cases[0]; i++) {
 		assert_string_equal(event_format(&text_cases[i].event, &names, buf, sizeof buf),
 				    text_cases[i].named);
@@ -349,7 +344,7 @@ static void test_texts(void **state)
 }
 
 /* One that was added to an enum and not to the words of the events is told as "unknown". */
-static void test_every_word_is_known(void **state)
+TEST(every_word_is_known)
 {
 	static const struct {
 		uint16_t id;
@@ -360,7 +355,6 @@ static void test_every_word_is_known(void **state)
 		     {EVENT_MONITOR_SKIPPED, 1, 0, MONITOR_SKIP_COUNT_}};
 	char buf[512];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
 		for (uint8_t value = lists[i].first; value < lists[i].count; value++) {
 			struct event event = blank(lists[i].id);
@@ -373,7 +367,7 @@ static void test_every_word_is_known(void **state)
 }
 
 /* A group that stays down is an error, a wait that ends by itself is none. */
-static void test_severity_of_an_event(void **state)
+TEST(severity_of_an_event)
 {
 	static const struct {
 		struct event event;
@@ -392,12 +386,11 @@ static void test_severity_of_an_event(void **state)
 		{{.id = 999}, EVENT_INFO},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
 		assert_int_equal(event_severity(&cases[i].event), cases[i].severity);
 }
 
-static void test_monitor_of_an_event(void **state)
+TEST(monitor_of_an_event)
 {
 	static const struct {
 		struct event event;
@@ -412,17 +405,15 @@ static void test_monitor_of_an_event(void **state)
 		{{.id = 999, .arg = {5}}, UINT16_MAX},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
 		assert_int_equal(event_monitor(&cases[i].event), cases[i].monitor);
 }
 
-static void test_foreign_text_is_tamed(void **state)
+TEST(foreign_text_is_tamed)
 {
 	struct event event = blank(EVENT_AGENT_STOPPED);
 	char buf[256];
 
-	(void)state;
 	strcpy(event.text, "a\x1b[31m\n\xc3\xa9\xff\xc3{0}");
 	assert_string_equal(event_format(&event, NULL, buf, sizeof buf),
 			    "the cluster service on no node has stopped cleanly: "
@@ -430,12 +421,11 @@ static void test_foreign_text_is_tamed(void **state)
 }
 
 /* Whatever the size: terminated, nothing written behind it, a prefix of the whole. */
-static void test_every_buffer_size(void **state)
+TEST(every_buffer_size)
 {
 	struct event event = blank(EVENT_AGENT_STOPPED);
 	char whole[256], buf[256];
 
-	(void)state;
 	strcpy(event.text, "\xe2\x82\xac\xe2\x82\xac end");
 	event_format(&event, NULL, whole, sizeof whole);
 	for (size_t size = 0; size <= strlen(whole) + 1; size++) {
@@ -456,7 +446,7 @@ static void test_every_buffer_size(void **state)
 	assert_string_equal(buf, whole);
 }
 
-static void test_utf8(void **state)
+TEST(utf8)
 {
 	static const struct {
 		const char *s;
@@ -487,14 +477,12 @@ static void test_utf8(void **state)
 		{"\xe2\x28\xa1", 3, 0},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
 		assert_int_equal(utf8_printable(cases[i].s, cases[i].n), cases[i].length);
 }
 
-static void test_names_of_enums(void **state)
+TEST(names_of_enums)
 {
-	(void)state;
 	assert_string_equal(proof_to_string(PROOF_NOT_CONFIRMED), "not-confirmed");
 	assert_string_equal(proof_to_string(PROOF_NEVER_HELD), "never-held");
 	assert_string_equal(proof_to_string(PROOF_COUNT_), "unknown");
@@ -529,20 +517,18 @@ static void test_names_of_enums(void **state)
 		assert_non_null(strpbrk(to_string(count), "?u"));                       \
 	} while (0)
 
-static void test_volume_of_an_event(void **state)
+TEST(volume_of_an_event)
 {
 	const struct event split = {.id = EVENT_VOLUME_SPLIT};
 	const struct event other = {.id = EVENT_AGENT_STARTED};
 
-	(void)state;
 	assert_true(event_is_of_volume(&split));
 	assert_false(event_is_of_volume(&other));
 }
 
 /* No value is without a name, no name is used twice. */
-static void test_names_are_complete(void **state)
+TEST(names_are_complete)
 {
-	(void)state;
 	CHECK_NAMES(proof_to_string, proof, PROOF_COUNT_);
 	CHECK_NAMES(intent_cause_to_string, intent_cause, CAUSE_COUNT_);
 	CHECK_NAMES(event_severity_to_string, event_severity, EVENT_SEVERITY_COUNT_);
@@ -565,24 +551,4 @@ static void test_names_are_complete(void **state)
 	CHECK_NAMES(answer_code_to_string, answer_code, ANSWER_CODE_COUNT_);
 	CHECK_NAMES(fence_state_to_string, fence_state, FENCE_STATE_COUNT_);
 	CHECK_NAMES(fence_check_to_string, fence_check, FENCE_CHECK_COUNT_);
-}
-
-int main(void)
-{
-	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_every_id_has_its_row),
-		cmocka_unit_test(test_rows_are_well_formed),
-		cmocka_unit_test(test_texts),
-		cmocka_unit_test(test_every_word_is_known),
-		cmocka_unit_test(test_severity_of_an_event),
-		cmocka_unit_test(test_monitor_of_an_event),
-		cmocka_unit_test(test_foreign_text_is_tamed),
-		cmocka_unit_test(test_every_buffer_size),
-		cmocka_unit_test(test_utf8),
-		cmocka_unit_test(test_names_of_enums),
-		cmocka_unit_test(test_volume_of_an_event),
-		cmocka_unit_test(test_names_are_complete),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

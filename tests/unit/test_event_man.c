@@ -4,14 +4,12 @@
  *   build/test/test_event_man --print >docs/man/holdfast-events.7
  */
 #include "include/event.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define PAGE "docs/man/holdfast-events.7"
 
@@ -146,13 +144,12 @@ static void print_page(FILE *f)
 	(void)fputs(tail, f);
 }
 
-static void test_page_is_up_to_date(void **state)
+TEST(page_is_up_to_date)
 {
 	char *want = NULL, *have;
 	size_t n = 0, got;
 	FILE *f = open_memstream(&want, &n);
 
-	(void)state;
 	assert_non_null(f);
 	print_page(f);
 	assert_int_equal(fclose(f), 0);
@@ -172,13 +169,9 @@ static void test_page_is_up_to_date(void **state)
 
 int main(int argc, char **argv)
 {
-	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_page_is_up_to_date),
-	};
-
 	if (argc == 2 && !strcmp(argv[1], "--print")) {
 		print_page(stdout);
 		return fflush(stdout) == 0 ? 0 : 1;
 	}
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

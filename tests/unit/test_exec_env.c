@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The environment of programs that are resources. */
 #include "resource/env.h"
+#include "tests/unit/test.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <string.h>
 
 static const char *get(char **env, const char *name)
@@ -19,13 +15,12 @@ static const char *get(char **env, const char *name)
 	return NULL;
 }
 
-static void test_environment(void **state)
+TEST(environment)
 {
 	struct exec_context context = {
 		.group = "web", .resource = "nginx", .cause = CAUSE_FAILOVER, .priority = 2};
 	char **env = exec_env_new(&context);
 
-	(void)state;
 	assert_non_null(env);
 	assert_string_equal(get(env, "CLP_EVENT"), "FAILOVER");
 	assert_string_equal(get(env, "CLP_SERVER"), "OTHER");
@@ -50,7 +45,7 @@ static void test_environment(void **state)
 	exec_env_free(env);
 }
 
-static void test_factors(void **state)
+TEST(factors)
 {
 	static const struct {
 		struct exec_context context;
@@ -65,21 +60,10 @@ static void test_factors(void **state)
 		{{.cause = CAUSE_START, .urgent = true}, "GROUPFAILOVER"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
 		assert_string_equal(exec_env_factor(&cases[i].context), cases[i].factor);
 	assert_string_equal(exec_env_event(CAUSE_START), "START");
 	assert_string_equal(exec_env_event(CAUSE_ADMIN), "START");
 	assert_string_equal(exec_env_event(CAUSE_FAILURE), "FAILOVER");
 	assert_string_equal(exec_env_event(CAUSE_LEAVE), "FAILOVER");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_environment),
-		cmocka_unit_test(test_factors),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

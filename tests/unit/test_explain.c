@@ -5,11 +5,8 @@
 #include "report/explain_internal.h"
 #include "report/names.h"
 #include "include/core.h"
+#include "tests/unit/test.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <errno.h>
 #include <string.h>
 
@@ -188,12 +185,11 @@ static void check_failover(const struct explain *x)
 	assert_non_null(strstr(x->evidence[0], "after 300 ms, node n1 is unreachable"));
 }
 
-static void test_failover(void **state)
+TEST(failover)
 {
 	static struct journal j;
 	static struct explain x;
 
-	(void)state;
 	make_failover(&j);
 	assert_int_equal(tell(&j, 0, 0, &x), 0);
 	check_failover(&x);
@@ -204,7 +200,7 @@ static void test_failover(void **state)
 }
 
 /* Each but the first start, the newest first. */
-static void test_list(void **state)
+TEST(list)
 {
 	static struct explain_row rows[EXPLAIN_ROWS_MAX];
 	static struct journal j;
@@ -212,7 +208,6 @@ static void test_list(void **state)
 		.records = j.records, .told = j.records, .names = &names};
 	struct explain_source all = source;
 
-	(void)state;
 	assert_int_equal(explain_list(&source, rows), 0);
 	make_failover(&j);
 	all.n = j.n;
@@ -230,7 +225,7 @@ static void test_list(void **state)
 }
 
 /* A journal that is full of failovers: the newest ones, and that does not take long. */
-static void test_many(void **state)
+TEST(many)
 {
 	static struct event_record records[EVENT_RING_DEFAULT];
 	static struct explain_row rows[EXPLAIN_ROWS_MAX];
@@ -238,7 +233,6 @@ static void test_many(void **state)
 		.records = records, .told = records, .n = EVENT_RING_DEFAULT, .names = &names};
 	static struct journal j;
 
-	(void)state;
 	make_failover(&j);
 	for (size_t i = 0; i < EVENT_RING_DEFAULT; i++) {
 		uint64_t round = i / j.n, us = round * 200 * USEC_PER_SEC;
@@ -257,13 +251,12 @@ static void test_many(void **state)
 }
 
 /* It went back since: that is said too. Nobody responded for its node, which ran. */
-static void test_back(void **state)
+TEST(back)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	make_failover(&j);
 	add(&j, 1, 100299, EVENT_NODE_STALL_EXPIRED)->node = 0;
 	e = add_group(&j, 1, 950000, EVENT_GROUP_PLACED);
@@ -280,7 +273,7 @@ static void test_back(void **state)
 
 /* The same, asked by any event that belongs to it. */
 /* The cable of the clients is out for 2 s, and the group stays, since no node is better. */
-static void test_link_back(void **state)
+TEST(link_back)
 {
 	static struct journal j;
 	static struct explain x;
@@ -288,7 +281,6 @@ static void test_link_back(void **state)
 	struct explain_source source = {.records = j.records, .told = j.records, .names = &names};
 	struct event *e;
 
-	(void)state;
 	make_failover(&j);
 	j.n--; /* the group stays online on n3 */
 	e = add_group(&j, 2, 200300, EVENT_GROUP_OBSTACLE);
@@ -314,13 +306,12 @@ static void test_link_back(void **state)
 	assert_non_null(strstr(x.title, "failed over"));
 }
 
-static void test_by_number(void **state)
+TEST(by_number)
 {
 	static const unsigned int belonging[] = {3, 10, 12, 13, 14, 15, 16};
 	static struct journal j;
 	static struct explain x;
 
-	(void)state;
 	make_failover(&j);
 	for (size_t i = 0; i < sizeof belonging / sizeof belonging[0]; i++) {
 		assert_int_equal(tell(&j, UINT16_MAX, j.records[belonging[i]].number, &x), 0);
@@ -345,11 +336,10 @@ static void check_clock(const struct journal *j, size_t anchor, size_t record, u
 }
 
 /* No wall clock counts, and neither does it that this node or another one has booted since. */
-static void test_clocks(void **state)
+TEST(clocks)
 {
 	static struct journal j;
 
-	(void)state;
 	make_failover(&j);
 	for (size_t i = 0; i < j.n; i++)
 		j.records[i].wall_us = j.records[i].here_wall_us = i * i * DAY_US;
@@ -365,24 +355,22 @@ static void test_clocks(void **state)
 	check_clock(&j, 10, j.n - 1, 900000);
 }
 
-static void test_nothing(void **state)
+TEST(nothing)
 {
 	static struct journal j;
 	static struct explain x;
 
-	(void)state;
 	assert_int_equal(tell(&j, UINT16_MAX, 0, &x), -ENOENT);
 	make_failover(&j);
 	assert_int_equal(tell(&j, 5, 0, &x), -ENOENT);
 }
 
 /* An event without a failover is told with what that node did around it. */
-static void test_around(void **state)
+TEST(around)
 {
 	static struct journal j;
 	static struct explain x;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	add(&j, 0, 1000, EVENT_STORE_FAILED);
 	add(&j, 0, 2000, EVENT_STORE_RECOVERED);
@@ -394,13 +382,12 @@ static void test_around(void **state)
 }
 
 /* n1 becomes deaf, and only itself knows since when. What it had missed before is another story. */
-static void test_deaf(void **state)
+TEST(deaf)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	add_group(&j, 0, 1000, EVENT_GROUP_ONLINE);
 	e = add(&j, 0, 5300, EVENT_NODE_SILENT);
@@ -424,13 +411,12 @@ static void test_deaf(void **state)
 }
 
 /* A move by command begins with the command, whatever else was asked for before. */
-static void test_move(void **state)
+TEST(move)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	add_group(&j, 0, 1000, EVENT_GROUP_ONLINE);
 	add_view(&j, 1, 2000, EVENT_VIEW_PROPOSED); /* a node came */
@@ -462,13 +448,12 @@ static void test_move(void **state)
 }
 
 /* A group that is new has no story before its first start. */
-static void test_first_start(void **state)
+TEST(first_start)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	add(&j, 1, 1000, EVENT_CLUSTER_SUSPENDED);
 	add(&j, 1, 2000, EVENT_CLUSTER_RESUMED);
@@ -483,13 +468,12 @@ static void test_first_start(void **state)
 }
 
 /* After the whole cluster was stopped it is where it was. */
-static void test_started_again(void **state)
+TEST(started_again)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	add_group(&j, 0, 1000, EVENT_GROUP_ONLINE);
 	add(&j, 1, 5000, EVENT_NODE_LEAVING)->node = 0;
@@ -504,13 +488,12 @@ static void test_started_again(void **state)
 }
 
 /* All nodes say that one has stopped: it is told once. */
-static void test_told_by_all(void **state)
+TEST(told_by_all)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	add_group(&j, 0, 1000, EVENT_GROUP_ONLINE);
 	for (uint8_t n = 0; n < 3; n++)
@@ -536,13 +519,12 @@ static struct event *add_monitor(struct journal *j, double ms, enum event_id id,
 }
 
 /* A restart in place did not help, so the group was moved away. */
-static void test_monitor(void **state)
+TEST(monitor)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	e = add_group(&j, 1, 1000, EVENT_GROUP_PLACED);
 	e->node = 0;
@@ -582,13 +564,12 @@ static void test_monitor(void **state)
 }
 
 /* A restart in place that helped is a story of its own, unless there is a failover to tell. */
-static void test_restart(void **state)
+TEST(restart)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	e = add_group(&j, 0, 1000, EVENT_GROUP_PLACED);
 	e->arg[0] = CAUSE_START;
@@ -616,13 +597,12 @@ static void test_restart(void **state)
 }
 
 /* Nobody may have it: the story ends with why. A later placement makes it history. */
-static void test_blocked(void **state)
+TEST(blocked)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	e = add_group(&j, 1, 1000, EVENT_GROUP_PLACED);
 	e->node = 0;
@@ -656,13 +636,12 @@ static void test_blocked(void **state)
 }
 
 /* A server was stopped in good order: that is the cause, not a silence. */
-static void test_orderly_stop(void **state)
+TEST(orderly_stop)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	add_group(&j, 0, 1010, EVENT_GROUP_ONLINE);
 	e = add(&j, 1, 5000, EVENT_REQUEST_RECEIVED);
@@ -691,13 +670,12 @@ static struct event *add_fence(struct journal *j, uint8_t origin, double ms, enu
 }
 
 /* The lost owner is fenced: its steps are part of the story, a failed try is evidence. */
-static void test_fenced(void **state)
+TEST(fenced)
 {
 	static struct journal j;
 	static struct explain x;
 	struct event *e;
 
-	(void)state;
 	make_failover(&j);
 	add_fence(&j, 1, 100310, EVENT_FENCE_ORDERED)->arg[0] = 1;
 	add_fence(&j, 1, 100311, EVENT_FENCE_STARTED)->arg[0] = 1;
@@ -722,14 +700,13 @@ static void test_fenced(void **state)
 }
 
 /* What is known of an order that has not ended. */
-static void test_fence_story(void **state)
+TEST(fence_story)
 {
 	static struct journal j;
 	struct explain_source source = {.records = j.records, .names = &names};
 	struct explain_fence f;
 	struct event *e;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	add_fence(&j, 1, 1000, EVENT_FENCE_STARTED);
 	add_fence(&j, 1, 1100, EVENT_FENCE_FAILED);
@@ -762,12 +739,11 @@ static void test_fence_story(void **state)
 }
 
 /* Many events in the window: bounded, no overrun. */
-static void test_bounded(void **state)
+TEST(bounded)
 {
 	static struct journal j;
 	static struct explain x;
 
-	(void)state;
 	memset(&j, 0, sizeof j);
 	for (int i = 0; i < 110; i++)
 		add_group(&j, 0, 100200 + i, EVENT_RESOURCE_RETRY);
@@ -775,23 +751,4 @@ static void test_bounded(void **state)
 	add_group(&j, 0, 100420, EVENT_GROUP_ONLINE);
 	assert_int_equal(tell(&j, 0, 0, &x), 0);
 	assert_int_equal(x.n_steps, EXPLAIN_STEPS_MAX);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_back),	      cmocka_unit_test(test_failover),
-		cmocka_unit_test(test_link_back),     cmocka_unit_test(test_by_number),
-		cmocka_unit_test(test_clocks),	      cmocka_unit_test(test_nothing),
-		cmocka_unit_test(test_deaf),	      cmocka_unit_test(test_around),
-		cmocka_unit_test(test_move),	      cmocka_unit_test(test_bounded),
-		cmocka_unit_test(test_first_start),   cmocka_unit_test(test_told_by_all),
-		cmocka_unit_test(test_started_again), cmocka_unit_test(test_monitor),
-		cmocka_unit_test(test_restart),	      cmocka_unit_test(test_blocked),
-		cmocka_unit_test(test_orderly_stop),  cmocka_unit_test(test_fenced),
-		cmocka_unit_test(test_fence_story),   cmocka_unit_test(test_list),
-		cmocka_unit_test(test_many),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

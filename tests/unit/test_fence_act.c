@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Orders and readings against devices that lie, hang, flip and fail, on a virtual clock. */
 #include "fence/agents/act.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-#include <cmocka.h>
 
 #define SEC	USEC_PER_SEC
 #define FOREVER (3600 * SEC)
@@ -143,13 +142,12 @@ static struct fence_act act_on(struct machine *m)
 	};
 }
 
-static void sound_device(void **state)
+TEST(sound_device)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
 	assert_int_equal(m.orders, 1);
 	assert_int_equal(m.readings, 2);
@@ -158,26 +156,24 @@ static void sound_device(void **state)
 	assert_int_equal(m.orders, 2);
 }
 
-static void late_device(void **state)
+TEST(late_device)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	m.off_after = 4 * SEC;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
 	assert_true(m.now.us >= 1004 * SEC && m.now.us < 1006 * SEC && m.orders == 1);
 }
 
 /* Says ok and stays on: ordered again and again, never confirmed, over in time. */
-static void lying_device(void **state)
+TEST(lying_device)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	m.obeys = false;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "accepted, but power is on"));
@@ -186,13 +182,12 @@ static void lying_device(void **state)
 }
 
 /* Off for less than the time between two readings: each time it comes back. */
-static void flipping_device(void **state)
+TEST(flipping_device)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	m.on_again_after = SEC / 4;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "then on again"));
@@ -200,27 +195,25 @@ static void flipping_device(void **state)
 }
 
 /* One reading is not enough, whoever made it wrong. */
-static void one_wrong_reading(void **state)
+TEST(one_wrong_reading)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	m.obeys = false;
 	m.reads_off_once = true;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
 }
 
 /* Off, no answer, off: the two readings are not in a row. */
-static void lost_reading_between(void **state)
+TEST(lost_reading_between)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 	enum fence_power power = FENCE_POWER_UNKNOWN;
 
-	(void)state;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
 	m.readings = 0;
 	m.fail_at = 2;
@@ -230,13 +223,12 @@ static void lost_reading_between(void **state)
 	assert_true(fence_act_read(&act, &power, &error) < 0 && power == FENCE_POWER_UNKNOWN);
 }
 
-static void silent_device(void **state)
+TEST(silent_device)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	m.silent_until = FOREVER;
 	m.on = false; /* it is off, but nobody can know */
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
@@ -247,13 +239,12 @@ static void silent_device(void **state)
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
 }
 
-static void final_errors(void **state)
+TEST(final_errors)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	m.no_password = true;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_string_equal(error.text, "wrong password");
@@ -268,13 +259,12 @@ static void final_errors(void **state)
 }
 
 /* A BMC refuses off when it is off: the readings decide. */
-static void needless_order(void **state)
+TEST(needless_order)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	m.refuses = true;
 	m.on = false;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
@@ -284,25 +274,23 @@ static void needless_order(void **state)
 }
 
 /* A reading that succeeds without a state is none. */
-static void unknown_state(void **state)
+TEST(unknown_state)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	m.unknown = 1000;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "neither on nor off"));
 }
 
-static void soft_and_cycle(void **state)
+TEST(soft_and_cycle)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	m.off_after = 12 * SEC;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_SOFT, &error), FENCE_CONFIRMED_OFF);
 	assert_true(m.orders == 1 && m.last == FENCE_ORDER_SOFT); /* pressed once */
@@ -319,13 +307,12 @@ static void soft_and_cycle(void **state)
 	assert_non_null(strstr(error.text, "never read as off"));
 }
 
-static void reset_and_on(void **state)
+TEST(reset_and_on)
 {
 	struct machine m = sound();
 	struct fence_act act = act_on(&m);
 	struct fence_error error;
 
-	(void)state;
 	assert_int_equal(fence_act_order(&act, FENCE_ORDER_RESET, &error), 0);
 	assert_true(m.orders == 1 && m.last == FENCE_ORDER_RESET && m.readings == 1);
 	m.refuses = true;
@@ -335,18 +322,4 @@ static void reset_and_on(void **state)
 	assert_true(fence_act_on(&act, &error) < 0);
 	assert_true(m.now.us >= 1040 * SEC && m.now.us < 1042 * SEC && m.orders == 2);
 	assert_non_null(strstr(error.text, "power is off"));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(sound_device),	     cmocka_unit_test(late_device),
-		cmocka_unit_test(lying_device),	     cmocka_unit_test(flipping_device),
-		cmocka_unit_test(one_wrong_reading), cmocka_unit_test(lost_reading_between),
-		cmocka_unit_test(silent_device),     cmocka_unit_test(final_errors),
-		cmocka_unit_test(needless_order),    cmocka_unit_test(unknown_state),
-		cmocka_unit_test(soft_and_cycle),    cmocka_unit_test(reset_and_on),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

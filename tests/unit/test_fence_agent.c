@@ -6,11 +6,11 @@
  */
 #include "agent/fence/internal.h"
 
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,8 +18,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "host_world.h"
 
@@ -225,7 +223,7 @@ static void assert_done(struct fixture *f, uint32_t operation, uint8_t result, c
 	assert_null(f->fencing->jobs);
 }
 
-static void test_order(void **state)
+TEST(order, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct fence_record *newest;
@@ -253,7 +251,7 @@ static void test_order(void **state)
 }
 
 /* Only the whole of it counts: the last line says confirmed and off, and the exit code is 0. */
-static void test_not_confirmed(void **state)
+TEST(not_confirmed, setup, teardown)
 {
 	static const struct {
 		const char *script, *says;
@@ -279,7 +277,7 @@ static void test_not_confirmed(void **state)
 	assert_int_equal(longest_off_us(f), 0);
 }
 
-static void test_cancel(void **state)
+TEST(cancel, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -293,7 +291,7 @@ static void test_cancel(void **state)
 }
 
 /* The process is given a little more than the level's time. */
-static void test_deadline(void **state)
+TEST(deadline, setup, teardown)
 {
 	struct fixture *f = *state;
 	ha_time begin = clock_boot();
@@ -306,7 +304,7 @@ static void test_deadline(void **state)
 }
 
 /* Two targets at once, and the answers to whom they belong. */
-static void test_two_orders(void **state)
+TEST(two_orders, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -345,7 +343,7 @@ static void check_now(struct fixture *f)
 	"echo '{\"device\":\"d'$3'\",\"step\":\"status\",\"took_us\":3,'" \
 	"'\"text\":\"word\",\"ok\":'$ok'}'\n" END("done", "on")
 
-static void test_check(void **state)
+TEST(check, setup, teardown)
 {
 	static const struct {
 		const char *script;
@@ -379,7 +377,7 @@ static void test_check(void **state)
 }
 
 /* None while an order is carried out; one that is under way is ended, without a result. */
-static void test_check_and_order(void **state)
+TEST(check_and_order, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -412,7 +410,7 @@ static void finish_own(struct fixture *f)
 }
 
 /* X14: it takes its storage back, by every level; only what is news is said. */
-static void test_storage(void **state)
+TEST(storage, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -438,7 +436,7 @@ static void test_storage(void **state)
 	assert_true(fencing_deadline(f->fencing).us == HA_TIME_NEVER.us);
 }
 
-static void test_reload(void **state)
+TEST(reload, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct fencing *fencing = f->fencing;
@@ -498,7 +496,7 @@ static int by_hand(struct fixture *f, enum fence_verb verb, uint8_t target)
 	return r;
 }
 
-static void test_by_hand(void **state)
+TEST(by_hand, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct core_event *e;
@@ -528,7 +526,7 @@ static void test_by_hand(void **state)
 	assert_int_equal(await(f, CORE_EVENT_FENCED)->event.fenced.incarnation, 0);
 }
 
-static void test_by_hand_refused(void **state)
+TEST(by_hand_refused, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -542,7 +540,7 @@ static void test_by_hand_refused(void **state)
 }
 
 /* All levels are looked at, and all count. */
-static void test_look(void **state)
+TEST(look, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -560,7 +558,7 @@ static void test_look(void **state)
 	assert_log(f, "n1 n2 1 status\nn1 n2 2 status\nn1 n2 1 test\nn1 n2 2 test\n");
 }
 
-static void test_forgotten(void **state)
+TEST(forgotten, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -575,7 +573,7 @@ static void test_forgotten(void **state)
 }
 
 /* The cluster's own order goes first. */
-static void test_core_before_hand(void **state)
+TEST(core_before_hand, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -610,7 +608,7 @@ static void make_tie(struct fixture *f)
 }
 
 /* It is read once, before it counts as unreachable, and switched on a while later. */
-static void test_late(void **state)
+TEST(late, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -641,7 +639,7 @@ static void test_late(void **state)
 }
 
 /* What has begun counts when it ends; and one that was on then is read again. */
-static void test_late_and_waits(void **state)
+TEST(late_and_waits, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -674,7 +672,7 @@ static void on_self_end(const struct fence_end *end, void *userdata)
 	n_self_ends++;
 }
 
-static void test_self(void **state)
+TEST(self, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -691,34 +689,12 @@ static void test_self(void **state)
 	assert_int_equal(f->w.queue.n, 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
 int main(int argc, char **argv)
 {
-	const struct CMUnitTest tests[] = {
-		TEST(test_order),
-		TEST(test_not_confirmed),
-		TEST(test_cancel),
-		TEST(test_deadline),
-		TEST(test_two_orders),
-		TEST(test_check),
-		TEST(test_check_and_order),
-		TEST(test_storage),
-		TEST(test_reload),
-		TEST(test_by_hand),
-		TEST(test_by_hand_refused),
-		TEST(test_look),
-		TEST(test_forgotten),
-		TEST(test_core_before_hand),
-		TEST(test_self),
-		TEST(test_late),
-		TEST(test_late_and_waits),
-	};
-
 	/* --fence --config /dev/stdin --node SELF TARGET LEVEL ORDER */
 	if (argc == 9 && strcmp(argv[1], "--fence") == 0 && strcmp(argv[2], "--config") == 0) {
 		(void)execl("/bin/sh", "sh", argv[3], argv[5], argv[6], argv[7], argv[8], NULL);
 		return 1;
 	}
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

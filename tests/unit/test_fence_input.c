@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Parameters of fence agents: the standard input, the command line, checks with names. */
 #include "fence/agents/api_internal.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-#include <cmocka.h>
 
 static const struct fence_param params[] = {
 	{.name = "ip", .old_name = "ipaddr", .letter = 'a', .text = "address"},
@@ -52,11 +51,10 @@ static const char *take(struct fence_args *args, const char *text)
 	return error.text;
 }
 
-static void good_input(void **state)
+TEST(good_input)
 {
 	struct fence_args a;
 
-	(void)state;
 	assert_string_equal(take(&a, "# a comment\n\n  action=OFF\nip=10.0.0.1\nip=10.0.0.2\n"
 				     "password=a=b #c \nnodename=n1\nplus=yes\npower_timeout=1.5\n"
 				     "pcmk_host_map=x\nport=\n"),
@@ -78,7 +76,7 @@ static void good_input(void **state)
 	assert_string_equal(a.unknown, "frob"); /* ignored, as the interface says, but told */
 }
 
-static void bad_input(void **state)
+TEST(bad_input)
 {
 	static const struct {
 		const char *text, *complaint;
@@ -106,7 +104,6 @@ static void bad_input(void **state)
 	};
 	struct fence_args a;
 
-	(void)state;
 	for (size_t i = 0; i < FENCE_LENGTH(rows); i++) {
 		const char *said = take(&a, rows[i].text);
 
@@ -116,14 +113,13 @@ static void bad_input(void **state)
 	}
 }
 
-static void nul_and_long(void **state)
+TEST(nul_and_long)
 {
 	char text[] = "action=off\nip=a\0b\n",
 	     long_one[FENCE_SECRET_MAX + 64] = "action=off\npassword=";
 	struct fence_error error = {0};
 	struct fence_args a;
 
-	(void)state;
 	assert_int_equal(fence_args_init(&a, &driver, &error), 0);
 	assert_true(fence_input_parse(&a, text, sizeof text - 1, &error) < 0);
 	assert_non_null(strstr(error.text, "NUL"));
@@ -145,7 +141,7 @@ static const char *options(struct fence_args *a, int argc, char **argv)
 	return error.text;
 }
 
-static void command_line(void **state)
+TEST(command_line)
 {
 	char name[] = "fence_test", o[] = "-o", off[] = "off", a[] = "-a10.0.0.1";
 	char timeout[] = "--power-timeout=7", v[] = "-v", old[] = "--ipaddr=::1";
@@ -161,7 +157,6 @@ static void command_line(void **state)
 	char **const bad[] = {bad1, bad2, bad3};
 	struct fence_args args;
 
-	(void)state;
 	assert_string_equal(options(&args, 6, good), "");
 	assert_string_equal(fence_string(&args, "action"), "off");
 	assert_string_equal(fence_string(&args, "ip"), "10.0.0.1");
@@ -187,14 +182,13 @@ static void command_line(void **state)
 	assert_string_equal(options(&args, 2, bad6), "argument 1 is no option, see --help");
 }
 
-static void metadata(void **state)
+TEST(metadata)
 {
 	char text[16384] = "";
 	FILE *f = fmemopen(text, sizeof text - 1, "w");
 	struct fence_error error;
 	struct fence_args a;
 
-	(void)state;
 	assert_non_null(f);
 	assert_int_equal(fence_args_init(&a, &driver, &error), 0);
 	fence_metadata_print(&a, f);
@@ -209,15 +203,4 @@ static void metadata(void **state)
 	assert_non_null(strstr(text, "<action name=\"off\" />"));
 	assert_non_null(strstr(text, "<action name=\"validate-all\" />"));
 	assert_null(strstr(text, "<action name=\"on\""));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(good_input),	cmocka_unit_test(bad_input),
-		cmocka_unit_test(nul_and_long), cmocka_unit_test(command_line),
-		cmocka_unit_test(metadata),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,11 +3,11 @@
 #include "fence/agents/api_internal.h"
 #include "fence/agents/run.h"
 
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +15,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-#include <cmocka.h>
 
 static char dir[64];
 
@@ -61,7 +60,7 @@ static struct proc_end run(const char *path, char *out, size_t size, uint64_t us
 	return end;
 }
 
-static void output_and_codes(void **state)
+TEST(output_and_codes)
 {
 	static const struct {
 		const char *name, *text, *says;
@@ -74,7 +73,6 @@ static void output_and_codes(void **state)
 		{"d", "#!/bin/sh\nsleep 60 & echo hello\n", "", 0700},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char out[16] = "";
 
@@ -87,14 +85,13 @@ static void output_and_codes(void **state)
 }
 
 /* The group is killed as one, the script and what it started. */
-static void killed_as_a_group(void **state)
+TEST(killed_as_a_group)
 {
 	char text[256], out[16], path[128];
 	ha_time begin = clock_boot();
 	FILE *f;
 	int pid = 0;
 
-	(void)state;
 	snprintf(path, sizeof path, "%s/pid", dir);
 	snprintf(text, sizeof text, "#!/bin/sh\ntrap '' TERM\nsleep 60 & echo $! >%s\nwait\n",
 		 path);
@@ -164,12 +161,11 @@ static void hang_in_script(void)
 	(void)run(put("h", 0700, "#!/bin/sh\nsleep 60\n"), NULL, 0, 60000000);
 }
 
-static void deadline(void **state)
+TEST(deadline)
 {
 	char said[256];
 	ha_time begin = clock_boot();
 
-	(void)state;
 	assert_int_equal(in_child(hang, said, sizeof said), FENCE_EXIT_FAILED);
 	assert_string_equal(said, "fence_test: deadline of 0.3 s reached\n");
 	assert_int_equal(in_child(hang_after_proof, said, sizeof said), FENCE_EXIT_OK);
@@ -177,12 +173,11 @@ static void deadline(void **state)
 	assert_true(ha_time_since(clock_boot(), begin) < 20000000);
 }
 
-static void root_only(void **state)
+TEST(root_only)
 {
 	char real[FENCE_PATH_SIZE], link_path[128], inner[128], path[160];
 	struct fence_error error;
 
-	(void)state;
 	assert_int_equal(fence_path_check(put("s", 0600, "x"), true, real, &error), 0);
 	assert_int_equal(fence_path_check(put("s", 0640, "x"), false, real, &error), 0);
 	assert_true(fence_path_check(put("s", 0640, "x"), true, real, &error) < 0);
@@ -232,11 +227,10 @@ static const char *secret_from(const char *param, const char *path, const char *
 							     : fence_string(&args, "password");
 }
 
-static void secrets(void **state)
+TEST(secrets)
 {
 	char big[700];
 
-	(void)state;
 	assert_string_equal(secret_from("password_file", put("p", 0600, "two words\n"), "5"),
 			    "two words");
 	assert_string_equal(secret_from("password_file", put("p", 0600, "bare"), "5"), "bare");
@@ -265,13 +259,7 @@ static void secrets(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(output_and_codes), cmocka_unit_test(killed_as_a_group),
-		cmocka_unit_test(deadline),	    cmocka_unit_test(root_only),
-		cmocka_unit_test(secrets),
-	};
-
 	if (getuid() != 0)
 		return 77;
-	return cmocka_run_group_tests(tests, set_up, tear_down);
+	return tests_run(set_up, tear_down);
 }

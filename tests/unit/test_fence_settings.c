@@ -3,13 +3,12 @@
 #include "fence/agents/api_internal.h"
 #include "fence/agents/ipmi.h"
 #include "fence/agents/modbus.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-#include <cmocka.h>
 
 /* The tables without the drivers, which would want their libraries. */
 static const struct fence_driver ipmi = {
@@ -51,11 +50,10 @@ static const char *modbus_said(const char *text, struct fence_modbus_settings *s
 										   : error.text;
 }
 
-static void ipmi_good(void **state)
+TEST(ipmi_good)
 {
 	struct fence_ipmi_settings s;
 
-	(void)state;
 	assert_string_equal(ipmi_said("action=off\nip=10.0.0.1\n", &s), "");
 	assert_string_equal(s.host, "10.0.0.1:623");
 	assert_true(s.way == FENCE_IPMI_LAN_2_0 && s.cipher == -1 && s.privilege == 4);
@@ -84,7 +82,7 @@ static void ipmi_good(void **state)
 	assert_true(s.privilege == 2 && s.workarounds == 0);
 }
 
-static void ipmi_bad(void **state)
+TEST(ipmi_bad)
 {
 	static const struct {
 		const char *text, *complaint;
@@ -116,7 +114,6 @@ static void ipmi_bad(void **state)
 		{"action=off\nip=b\nlanplus=0\npassword=01234567890123456\n", "longer than 16"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < FENCE_LENGTH(rows); i++) {
 		struct fence_ipmi_settings s;
 		const char *said = ipmi_said(rows[i].text, &s);
@@ -126,13 +123,12 @@ static void ipmi_bad(void **state)
 	}
 }
 
-static void modbus_good(void **state)
+TEST(modbus_good)
 {
 	struct fence_modbus_settings s;
 	const char *names;
 	char line[64];
 
-	(void)state;
 	assert_string_equal(
 		modbus_said("action=off\nip=10.0.0.1\nplug=0,7/107\nread_offset=100\n", &s), "");
 	assert_true(s.n == 2 && s.outlets[0].write == 0 && s.outlets[0].read == 100 &&
@@ -164,7 +160,7 @@ static void modbus_good(void **state)
 	assert_int_equal(fence_modbus_power(&s, 7), FENCE_POWER_UNKNOWN);
 }
 
-static void modbus_bad(void **state)
+TEST(modbus_bad)
 {
 	static const struct {
 		const char *text, *complaint;
@@ -194,7 +190,6 @@ static void modbus_bad(void **state)
 		{"action=off\ndevice=/dev/x\nplug=0\nunit=0\n", "a serial line has 1 to 247"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < FENCE_LENGTH(rows); i++) {
 		struct fence_modbus_settings s;
 		const char *said = modbus_said(rows[i].text, &s);
@@ -202,16 +197,4 @@ static void modbus_bad(void **state)
 		if (!strstr(said, rows[i].complaint))
 			fail_msg("%s: said \"%s\"", rows[i].text, said);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(ipmi_good),
-		cmocka_unit_test(ipmi_bad),
-		cmocka_unit_test(modbus_good),
-		cmocka_unit_test(modbus_bad),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

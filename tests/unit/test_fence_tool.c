@@ -4,13 +4,13 @@
 #include "fence/tool.h"
 #include "include/fence.h"
 
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,8 +21,6 @@
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define SECRET	 "s3cr3t-w0rd"
 #define LIMIT_US (20 * USEC_PER_SEC) /* for what takes well under a second */
@@ -282,7 +280,7 @@ static void assert_says(const struct world *w, const char *text)
 
 /* ---- off ---- */
 
-static void test_off(void **state)
+TEST(off, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -301,7 +299,7 @@ static void test_off(void **state)
 }
 
 /* Whatever an agent does wrong: not confirmed, and why. */
-static void test_never_confirmed(void **state)
+TEST(never_confirmed, set_up, tear_down)
 {
 	static const struct {
 		const char *mode, *says;
@@ -333,7 +331,7 @@ static void test_never_confirmed(void **state)
 }
 
 /* Exit code 2 of `status` without a word, and a state that comes a while after the order. */
-static void test_confirmed_by_reading(void **state)
+TEST(confirmed_by_reading, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -348,7 +346,7 @@ static void test_confirmed_by_reading(void **state)
 }
 
 /* Ours have read it by themselves; but of two, each is read when all have been ordered. */
-static void test_own(void **state)
+TEST(own, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -366,7 +364,7 @@ static void test_own(void **state)
 }
 
 /* Not both: not off. */
-static void test_two_devices(void **state)
+TEST(two_devices, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -387,7 +385,7 @@ static void test_two_devices(void **state)
 }
 
 /* Plugs of one device one after the other; several devices at once. */
-static void test_order(void **state)
+TEST(order, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -401,7 +399,7 @@ static void test_order(void **state)
 	assert_int_equal(config_fence_level_us(w->config, 0, 0), 0);
 }
 
-static void test_side_by_side(void **state)
+TEST(side_by_side, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -415,7 +413,7 @@ static void test_side_by_side(void **state)
 
 /* ---- secrets ---- */
 
-static void test_secrets(void **state)
+TEST(secrets, set_up, tear_down)
 {
 	static const struct {
 		const char *text;
@@ -450,7 +448,7 @@ static void test_secrets(void **state)
 }
 
 /* Nor is an agent run that somebody else could have written, or that is not there. */
-static void test_agent_file(void **state)
+TEST(agent_file, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -495,7 +493,7 @@ static void assert_ends(pid_t pid)
 }
 
 /* What it started ends with it, even in a session of its own. */
-static void test_ended(void **state)
+TEST(ended, set_up, tear_down)
 {
 	struct world *w = *state;
 	pid_t pid, agent, stray;
@@ -514,7 +512,7 @@ static void test_ended(void **state)
 	assert_ends(stray);
 }
 
-static void test_nobody_listens(void **state)
+TEST(nobody_listens, set_up, tear_down)
 {
 	struct world *w = *state;
 	pid_t pid, agent;
@@ -530,7 +528,7 @@ static void test_nobody_listens(void **state)
 }
 
 /* Killed as nothing can be caught: its agents are killed by the kernel. */
-static void test_killed(void **state)
+TEST(killed, set_up, tear_down)
 {
 	struct world *w = *state;
 	pid_t pid, agent;
@@ -550,7 +548,7 @@ static void test_killed(void **state)
 
 /* ---- the other orders ---- */
 
-static void test_check(void **state)
+TEST(check, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -565,7 +563,7 @@ static void test_check(void **state)
 	assert_null(strstr(read_file(w, "log"), "off"));
 }
 
-static void test_test(void **state)
+TEST(test, set_up, tear_down)
 {
 	struct world *w = *state;
 	char wrong[] = "ipport=many", unknown[] = "colour=red";
@@ -604,7 +602,7 @@ static const char *last_call(struct world *w)
 	return line;
 }
 
-static void test_as_the_agent_offers(void **state)
+TEST(as_the_agent_offers, set_up, tear_down)
 {
 	struct world *w = *state;
 	pid_t pid;
@@ -638,7 +636,7 @@ static void test_as_the_agent_offers(void **state)
 }
 
 /* All of a level are read off before anything is switched on. */
-static void test_cycle_of_two(void **state)
+TEST(cycle_of_two, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -671,7 +669,7 @@ static const char *inspect(const struct world *w)
 	return last;
 }
 
-static void test_configuration(void **state)
+TEST(configuration, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -685,7 +683,7 @@ static void test_configuration(void **state)
 
 /* One that takes its parameters from standard input only, and would else reboot a node; and whose
  * interpreter has something to say after the end. */
-static void test_asked_both_ways(void **state)
+TEST(asked_both_ways, set_up, tear_down)
 {
 	static const char script[] =
 		"#!/bin/sh\ncd \"${0%/*}\" || exit 1\naction=reboot\n"
@@ -705,7 +703,7 @@ static void test_asked_both_ways(void **state)
 }
 
 /* As fence_scsi and fence_brocade: off, and read off, but the node runs on. */
-static void test_cuts_no_power(void **state)
+TEST(cuts_no_power, set_up, tear_down)
 {
 	static const char why[] = "cuts off storage or network, not power";
 	struct world *w = *state;
@@ -739,7 +737,7 @@ static void test_cuts_no_power(void **state)
 }
 
 /* X13, X14: said to be so; its own node alone gives it back. */
-static void test_cuts_storage(void **state)
+TEST(cuts_storage, set_up, tear_down)
 {
 	struct world *w = *state;
 	pid_t pid;
@@ -765,7 +763,7 @@ static void test_cuts_storage(void **state)
 	assert_string_equal(read_file(w, "log"), "ok 1 on\n");
 }
 
-static void test_words(void **state)
+TEST(words, set_up, tear_down)
 {
 	struct world *w = *state;
 	uint64_t off_us;
@@ -780,11 +778,10 @@ static void test_words(void **state)
 	assert_true(off_us > 0 && fence_verb_limit_us(w->config, 1, 0, FENCE_VERB_TEST) > off_us);
 }
 
-static void test_arguments(void **state)
+TEST(arguments)
 {
 	char *argv[] = {(char[]){"--fence"}, (char[]){"n2"}, (char[]){"1"}, (char[]){"off"}, NULL};
 
-	(void)state;
 	assert_int_equal(fence_tool_main(4, argv), EX_USAGE); /* for whom? */
 }
 
@@ -801,12 +798,11 @@ static const char *shown(const char *printed, const char *secret)
 	return text;
 }
 
-static void test_text(void **state)
+TEST(text)
 {
 	static char text[8], data[8];
 	const struct fence_secrets two = {.n = 2, .value = {"pass", "password"}};
 
-	(void)state;
 	assert_string_equal(shown("", NULL), "");
 	assert_string_equal(shown("\n \n", NULL), "");
 	assert_string_equal(shown("a\nb c\r\n\n", NULL), "b c");
@@ -834,7 +830,7 @@ static void test_text(void **state)
 	}
 }
 
-static void test_lines(void **state)
+TEST(lines)
 {
 	static const char *const bad[] = {
 		"",
@@ -853,7 +849,6 @@ static void test_lines(void **state)
 				   "\"took_us\":7,\"text\":\"t\"}";
 	struct fence_line line;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
 		assert_int_equal(fence_line_parse(bad[i], strlen(bad[i]), &line), -EBADMSG);
 	assert_int_equal(fence_line_parse(step, strlen(step), &line), 0);
@@ -863,38 +858,9 @@ static void test_lines(void **state)
 	assert_string_equal(line.step.plug, "");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		TEST(test_off),
-		TEST(test_never_confirmed),
-		TEST(test_confirmed_by_reading),
-		TEST(test_own),
-		TEST(test_two_devices),
-		TEST(test_order),
-		TEST(test_side_by_side),
-		TEST(test_secrets),
-		TEST(test_agent_file),
-		TEST(test_ended),
-		TEST(test_nobody_listens),
-		TEST(test_killed),
-		TEST(test_check),
-		TEST(test_test),
-		TEST(test_as_the_agent_offers),
-		TEST(test_cycle_of_two),
-		TEST(test_configuration),
-		TEST(test_asked_both_ways),
-		TEST(test_cuts_no_power),
-		TEST(test_cuts_storage),
-		TEST(test_words),
-		cmocka_unit_test(test_arguments),
-		cmocka_unit_test(test_text),
-		cmocka_unit_test(test_lines),
-	};
-
 	if (geteuid() != 0) /* agents and secrets are files of root */
 		return 0;
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

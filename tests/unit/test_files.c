@@ -2,10 +2,10 @@
 /* The process that works on the files of the configuration: each verb as the agent runs it. */
 #include "agent/files/files.h"
 #include "include/cluster.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -14,8 +14,6 @@
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
-
-#include <cmocka.h>
 
 #define TEXT                                                             \
 	"cluster = { name = \"c\"; detection_time = \"1s\"; };\n"        \
@@ -117,7 +115,7 @@ static bool is_there(const struct fixture *f, const char *name)
 	return access(path_of(f, name, path), F_OK) == 0;
 }
 
-static void test_keep_and_forget(void **state)
+TEST(keep_and_forget, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -134,7 +132,7 @@ static void test_keep_and_forget(void **state)
 	assert_int_equal(RUN(f, "", "forget", f->dir), 0);
 }
 
-static void test_install(void **state)
+TEST(install, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct config_applied applied;
@@ -162,7 +160,7 @@ static void test_install(void **state)
 }
 
 /* Behind a symbolic link the file is replaced, not the link. */
-static void test_link(void **state)
+TEST(link, setup, teardown)
 {
 	struct fixture *f = *state;
 	char conf[128], target[128];
@@ -177,7 +175,7 @@ static void test_link(void **state)
 	expect_file(f, "real.previous", "old\n", 0600);
 }
 
-static void test_failures(void **state)
+TEST(failures, setup, teardown)
 {
 	struct fixture *f = *state;
 	char conf[128];
@@ -216,7 +214,7 @@ static int next_result(int line)
 }
 
 /* One process keeps a configuration and installs it; the end of its line ends it. */
-static void test_stay(void **state)
+TEST(stay, setup, teardown)
 {
 	struct fixture *f = *state;
 	int first = make_memory(TEXT), second = make_memory("changed\n"), fds[2], status;
@@ -257,7 +255,7 @@ static void test_stay(void **state)
 	(void)close(second);
 }
 
-static void test_applied(void **state)
+TEST(applied, setup, teardown)
 {
 	static const struct {
 		const char *text;
@@ -279,15 +277,4 @@ static void test_applied(void **state)
 	assert_int_equal(files_read_applied(f->dir, &applied), -ENOENT);
 	put_file(f, CONFIG_APPLIED, "rubbish", 0600);
 	assert_int_equal(files_read_applied(f->dir, &applied), -EBADMSG);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-	const struct CMUnitTest tests[] = {
-		TEST(test_keep_and_forget), TEST(test_install), TEST(test_link),
-		TEST(test_failures),	    TEST(test_applied), TEST(test_stay),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,16 +6,14 @@
  */
 #include "agent/api/site.h"
 #include "ctl/internal.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <malloc.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define SITE 3
 
@@ -118,7 +116,7 @@ static json_t *greeting(void)
 }
 
 /* A site that was removed by that is not greeted. */
-static void test_hello(void **)
+TEST(hello)
 {
 	struct host host;
 	struct api *api = new_api(&host);
@@ -132,7 +130,7 @@ static void test_hello(void **)
 }
 
 /* Nor is anything more said to it. */
-static void test_talk(void **)
+TEST(talk)
 {
 	json_t *heard =
 		json_pack("{s:i, s:{s:o}}", "site", SITE, "heard", "parameters", greeting());
@@ -148,7 +146,7 @@ static void test_talk(void **)
 }
 
 /* Who was at work may still read the former one. */
-static void test_former(void **)
+TEST(former)
 {
 	struct host host = {.config = new_config("first", true)};
 	const struct config *first = host.config;
@@ -164,10 +162,6 @@ static void test_former(void **)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_hello),
-					   cmocka_unit_test(test_talk),
-					   cmocka_unit_test(test_former)};
-
 	(void)mallopt(M_PERTURB, 0xa5); /* what was freed reads as nothing that is expected */
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

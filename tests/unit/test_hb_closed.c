@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What kernels of peers say by ICMP when nobody takes our heartbeats. */
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <cmocka.h>
 
 #include "hb/lan.h"
+#include "tests/unit/test.h"
 
 #include <arpa/inet.h>
 
@@ -68,9 +67,8 @@ static int parse(const uint8_t *data, size_t n, size_t at, uint8_t value)
 
 #define NO_CHANGE SIZE_MAX
 
-static void test_v4(void **state)
+TEST(v4)
 {
-	(void)state;
 	assert_int_equal(parse(v4, sizeof v4, NO_CHANGE, 0), 1);
 	assert_int_equal(parse(v4, sizeof v4, V4_AT_TYPE + 1, 13), 2);
 	assert_int_equal(parse(v4, sizeof v4, V4_AT_TYPE + 1, 10), 2);
@@ -83,9 +81,8 @@ static void test_v4(void **state)
 	assert_int_equal(parse(v4, sizeof v4, 28, 0x4f), 0); /* a header longer than the rest */
 }
 
-static void test_v6(void **state)
+TEST(v6)
 {
-	(void)state;
 	assert_int_equal(parse(v6, sizeof v6, NO_CHANGE, 0), 1);
 	assert_int_equal(parse(v6, sizeof v6, 1, 1), 2);
 	assert_int_equal(parse(v6, sizeof v6, 1, 0), 0);
@@ -93,14 +90,4 @@ static void test_v6(void **state)
 	assert_int_equal(parse(v6, sizeof v6, V6_AT_TO + 15, 9), 0);
 	for (size_t n = 0; n < V6_AT_PORT + 2; n++)
 		assert_int_equal(parse(v6, n, NO_CHANGE, 0), 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_v4),
-		cmocka_unit_test(test_v6),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 #include "include/hb.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -45,9 +41,8 @@ static const struct parse_case PARSE[] = {
 	{K0, -EINVAL, "line 1: the key is all zeros"},
 };
 
-static void test_parse(void **state)
+TEST(parse)
 {
-	(void)state;
 	for (size_t i = 0; i < sizeof PARSE / sizeof *PARSE; i++) {
 		const struct parse_case *c = &PARSE[i];
 		struct hb_keys keys = {.n = 9};
@@ -76,12 +71,11 @@ static void test_parse(void **state)
 }
 
 /* Known answer: the id is the start of SHA-256 of 32 bytes of 0x11 (from sha256sum). */
-static void test_id(void **state)
+TEST(id)
 {
 	struct hb_keys keys;
 	char error[HB_ERROR_SIZE];
 
-	(void)state;
 	assert_int_equal(hb_keys_parse(K2, 64, &keys, error), 0);
 	assert_int_equal(keys.id[0], 0x02d449a3);
 	assert_int_equal(hb_keys_parse("a\0b", 3, &keys, error), -EINVAL);
@@ -126,7 +120,7 @@ static void write_file(const char *path, const char *text, mode_t mode)
 	assert_int_equal(close(fd), 0);
 }
 
-static void test_permissions(void **state)
+TEST(permissions, make_folder, remove_folder)
 {
 	const struct folder *f = *state;
 	struct hb_keys keys;
@@ -148,7 +142,7 @@ static void test_permissions(void **state)
 	}
 }
 
-static void test_owner(void **state)
+TEST(owner, make_folder, remove_folder)
 {
 	const struct folder *f = *state;
 	char error[HB_ERROR_SIZE];
@@ -164,7 +158,7 @@ static void test_owner(void **state)
 	assert_non_null(strstr(error, "user 12345"));
 }
 
-static void test_not_loadable(void **state)
+TEST(not_loadable, make_folder, remove_folder)
 {
 	const struct folder *f = *state;
 	char error[HB_ERROR_SIZE];
@@ -190,7 +184,7 @@ static void test_not_loadable(void **state)
 	assert_int_equal(keys.n, 7);
 }
 
-static void test_generate(void **state)
+TEST(generate, make_folder, remove_folder)
 {
 	const struct folder *f = *state;
 	char error[HB_ERROR_SIZE] = "";
@@ -224,7 +218,7 @@ static void test_generate(void **state)
 	assert_true(third.id[1] == second.id[0]);
 }
 
-static void test_generate_fails(void **state)
+TEST(generate_fails, make_folder, remove_folder)
 {
 	const struct folder *f = *state;
 	char error[HB_ERROR_SIZE] = "";
@@ -233,19 +227,4 @@ static void test_generate_fails(void **state)
 	assert_non_null(strstr(error, "/nonexistent/folder/key"));
 	write_file(f->key, K1, 0644); /* do not carry a key on that others may have read */
 	assert_int_equal(hb_keys_generate(f->key, true, error), -EPERM);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_parse),
-		cmocka_unit_test(test_id),
-		cmocka_unit_test_setup_teardown(test_permissions, make_folder, remove_folder),
-		cmocka_unit_test_setup_teardown(test_owner, make_folder, remove_folder),
-		cmocka_unit_test_setup_teardown(test_not_loadable, make_folder, remove_folder),
-		cmocka_unit_test_setup_teardown(test_generate, make_folder, remove_folder),
-		cmocka_unit_test_setup_teardown(test_generate_fails, make_folder, remove_folder),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What the LAN path takes in and what it refuses; bare sockets play the peers. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 #include "tests/unit/hb_net.h"
 #include "tests/unit/hb_probe.h"
+#include "tests/unit/test.h"
 
-static void test_one_beat(void **state)
+TEST(one_beat, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct hb_link_stats s;
@@ -34,7 +30,7 @@ static void test_one_beat(void **state)
 }
 
 /* Every path must show its life, but each vector is news only once. */
-static void test_two_links(void **state)
+TEST(two_links, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct heard h;
@@ -58,7 +54,7 @@ static void test_two_links(void **state)
 }
 
 /* A slower link lags some beats: it is alive, and what it brings late is never handed out. */
-static void test_lagging_link(void **state)
+TEST(lagging_link, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct heard h;
@@ -78,7 +74,7 @@ static void test_lagging_link(void **state)
 	assert_int_equal(h.repeated[1], 0);
 }
 
-static void test_replay(void **state)
+TEST(replay, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct datagram old;
@@ -117,7 +113,7 @@ static void test_replay(void **state)
 }
 
 /* The largest vector: all of its parts come through, once, by whichever link is first. */
-static void test_parts(void **state)
+TEST(parts)
 {
 	struct hb_lan_config config = net_config(0);
 	static struct datagram parts[HB_PARTS_MAX];
@@ -167,7 +163,7 @@ static void test_parts(void **state)
 }
 
 /* After a stall the backlog of both links is one vector, and the sign of life of both. */
-static void test_backlog(void **state)
+TEST(backlog, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct heard h;
@@ -187,7 +183,7 @@ static void test_backlog(void **state)
 }
 
 /* What waited for longer than the timeout is no news, but it is not new later on either. */
-static void test_stale(void **state)
+TEST(stale, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct datagram d;
@@ -226,7 +222,7 @@ static void put_unverified(struct net *net, uint64_t incarnation, uint64_t seque
 }
 
 /* Recorded before our start: does not stand in the way of what the peer says now. */
-static void test_unverified(void **state)
+TEST(unverified, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct heard h;
@@ -253,7 +249,7 @@ static void test_unverified(void **state)
 }
 
 /* However many of them come, the core sees few; and the newest, which is the peer's own. */
-static void test_unverified_bound(void **state)
+TEST(unverified_bound, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	ha_time start = clock_boot();
@@ -279,7 +275,7 @@ static void test_unverified_bound(void **state)
 }
 
 /* Our own datagrams, or another node's, sent to us from a peer's address; strangers. */
-static void test_reflection(void **state)
+TEST(reflection, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct datagram d;
@@ -323,7 +319,7 @@ static void test_reflection(void **state)
 	assert_int_equal(h.fresh[1], 1);
 }
 
-static void test_refused(void **state)
+TEST(refused, net_setup, net_teardown)
 {
 	static const uint8_t large[2000] = {0x48, 0x46, 0x68, 0x62};
 	struct net *net = *state;
@@ -381,7 +377,7 @@ static void test_refused(void **state)
 
 /* A copy of a state directory that is one start old: a second life has the number of the last one,
  * and is not taken for it when its sequence has grown enough. */
-static void test_second_life(void **state)
+TEST(second_life, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct datagram d;
@@ -410,7 +406,7 @@ static void test_second_life(void **state)
 }
 
 /* It is heard, and does not know of us; or takes us for somebody else. */
-static void test_unheard(void **state)
+TEST(unheard, net_setup, net_teardown)
 {
 	struct net *net = *state;
 
@@ -426,7 +422,7 @@ static void test_unheard(void **state)
 }
 
 /* One call looks at a bounded number, and the peer on the other link gets its share. */
-static void test_flood(void **state)
+TEST(flood, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	unsigned int sent = 1500;
@@ -444,7 +440,7 @@ static void test_flood(void **state)
 	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_SIZE), sent);
 }
 
-static void test_lost_and_late(void **state)
+TEST(lost_and_late, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	ha_time now = {USEC_PER_SEC * 1000};
@@ -473,7 +469,7 @@ static void test_lost_and_late(void **state)
 }
 
 /* Rule K20: after the offer of a lull no vector is late. */
-static void test_lull_is_not_late(void **state)
+TEST(lull_is_not_late, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	ha_time now = {USEC_PER_SEC * 1000};
@@ -492,7 +488,7 @@ static void test_lull_is_not_late(void **state)
 }
 
 /* Another configuration: what is late by it. */
-static void test_reconfigured(void **state)
+TEST(reconfigured, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct hb_limits limits = NET_LIMITS;
@@ -532,7 +528,7 @@ static void put_blob(struct net *net, uint64_t sequence, uint64_t to_incarnation
 	net_put(net, 1, 1, datagram, (size_t)n);
 }
 
-static void test_blobs(void **state)
+TEST(blobs, net_setup, net_teardown)
 {
 	struct net *net = *state;
 
@@ -617,7 +613,7 @@ static void probe_and_answer(struct net *net, uint8_t data[NET_LINKS][HB_PROBE_B
 	}
 }
 
-static void test_answers(void **state)
+TEST(answers, net_setup, net_teardown)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
 	struct net *net = *state;
@@ -645,7 +641,7 @@ static void test_answers(void **state)
 }
 
 /* Of many that wait, the newest of each link. */
-static void test_answers_bounded(void **state)
+TEST(answers_bounded, net_setup, net_teardown)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
 	struct net *net = *state;
@@ -678,7 +674,7 @@ static void check_answer_refused(struct net *net, const uint8_t data[HB_PROBE_BY
 	assert_int_equal(hb_lan_refused(net->lan, refusal), before + 1);
 }
 
-static void test_answers_refused(void **state)
+TEST(answers_refused, net_setup, net_teardown)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES], old[HB_PROBE_BYTES], bad[HB_PROBE_BYTES];
 	struct net *net = *state;
@@ -709,7 +705,7 @@ static void test_answers_refused(void **state)
 }
 
 /* On its way or in our socket for longer than the timeout. */
-static void test_answers_late(void **state)
+TEST(answers_late, net_setup, net_teardown)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
 	struct net *net = *state;
@@ -729,7 +725,7 @@ static void test_answers_late(void **state)
 }
 
 /* A peer's probe that no kernel took; ours, sent back; two of one microsecond; to nobody. */
-static void test_probes(void **state)
+TEST(probes, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct hb_probe_keys keys = probe_keys(net);
@@ -755,7 +751,7 @@ static void test_probes(void **state)
 }
 
 /* A system call for each would cost as much as the datagram. */
-static void test_probes_wait(void **state)
+TEST(probes_wait, net_setup, net_teardown)
 {
 	struct net *net = *state;
 	struct vector own = {.head = {.incarnation = NET_INC, .n_peers = NET_NODES, .sequence = 2}};
@@ -773,7 +769,7 @@ static void test_probes_wait(void **state)
 }
 
 /* While a peer is behind with the keys, probes too are signed with the former one. */
-static void test_probes_rotation(void **state)
+TEST(probes_rotation, net_setup, net_teardown)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
 	struct net *net = *state;
@@ -800,7 +796,7 @@ static void test_probes_rotation(void **state)
 }
 
 /* Before our incarnation is known nothing can be an answer to it. */
-static void test_answers_unasked(void **state)
+TEST(answers_unasked, net_setup, net_teardown)
 {
 	struct hb_lan_config config = net_config(0);
 	struct hb_probe_keys keys;
@@ -819,39 +815,4 @@ static void test_answers_unasked(void **state)
 	net_wait(net->lan);
 	assert_int_equal(net_receive_at(net->lan, clock_boot()).answers[1][0], 0);
 	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_REPLAY), 1);
-}
-
-int main(void)
-{
-#define T(f) cmocka_unit_test_setup_teardown(f, net_setup, net_teardown)
-	const struct CMUnitTest tests[] = {
-		T(test_one_beat),
-		T(test_two_links),
-		T(test_lagging_link),
-		T(test_replay),
-		cmocka_unit_test(test_parts),
-		T(test_backlog),
-		T(test_stale),
-		T(test_unverified),
-		T(test_unverified_bound),
-		T(test_reflection),
-		T(test_refused),
-		T(test_unheard),
-		T(test_second_life),
-		T(test_flood),
-		T(test_lost_and_late),
-		T(test_lull_is_not_late),
-		T(test_reconfigured),
-		T(test_blobs),
-		T(test_answers),
-		T(test_answers_bounded),
-		T(test_answers_refused),
-		T(test_answers_late),
-		T(test_probes),
-		T(test_probes_wait),
-		T(test_probes_rotation),
-		T(test_answers_unasked),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

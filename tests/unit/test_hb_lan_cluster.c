@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Several LAN paths that talk to each other: exchange, key rotation, addresses that come and go. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 #include "tests/unit/hb_net.h"
+#include "tests/unit/test.h"
 
 #include <sched.h>
 
@@ -86,12 +82,11 @@ static void round_of_beats(struct node *nodes, unsigned int n)
 	} while (missing);
 }
 
-static void test_exchange(void **state)
+TEST(exchange)
 {
 	struct node nodes[NET_NODES];
 	enum { ROUNDS = 200 };
 
-	(void)state;
 	for (uint8_t i = 0; i < NET_NODES; i++) {
 		struct hb_lan_config config = net_config(i);
 
@@ -156,12 +151,11 @@ static uint32_t signs_with(struct node *from, struct node *to, const struct hb_k
 }
 
 /* The new file reaches one node after the other; not one beat may be refused on the way. */
-static void test_rotation(void **state)
+TEST(rotation)
 {
 	struct node nodes[NET_NODES];
 	struct hb_keys old = keys_of('1', 0), both = keys_of('2', '1'), new = keys_of('2', 0);
 
-	(void)state;
 	for (uint8_t i = 0; i < NET_NODES; i++) {
 		struct hb_lan_config config = net_config(i);
 
@@ -194,13 +188,12 @@ static void test_rotation(void **state)
 }
 
 /* Blobs between real nodes: one peer, both links, once. */
-static void test_blob(void **state)
+TEST(blob)
 {
 	struct node nodes[2];
 	static struct hb_lan_message m;
 	unsigned int blobs = 0;
 
-	(void)state;
 	for (uint8_t i = 0; i < 2; i++) {
 		struct hb_lan_config config = net_config(i);
 
@@ -232,14 +225,13 @@ static void test_blob(void **state)
 	nodes[1].lan = hb_lan_free(nodes[1].lan);
 }
 
-static void test_second_agent(void **state)
+TEST(second_agent)
 {
 	struct hb_lan_config config = net_config(0);
 	struct hb_lan *first, *second = NULL;
 	struct hb_link_stats stats;
 	char error[HB_ERROR_SIZE] = "";
 
-	(void)state;
 	assert_int_equal(hb_lan_new(&config, &first, error), 0);
 	assert_int_equal(hb_lan_new(&config, &second, error), 0);
 	hb_lan_link_stats(second, 0, 0, &stats);
@@ -276,7 +268,7 @@ static struct sockaddr_storage text_address(const char *text)
 	return a;
 }
 
-static void test_bad_addresses(void **state)
+TEST(bad_addresses)
 {
 	static const struct bad_address cases[] = {
 		{0, 0, "0.0.0.0", "link 0 of node 0: 0.0.0.0 is not the address of one host"},
@@ -291,7 +283,6 @@ static void test_bad_addresses(void **state)
 		{1, 0, "::1", "cannot reach each other"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct hb_lan_config config = net_config(0);
 		char error[HB_ERROR_SIZE] = "";
@@ -305,12 +296,11 @@ static void test_bad_addresses(void **state)
 	}
 }
 
-static void test_bad_config(void **state)
+TEST(bad_config)
 {
 	char error[HB_ERROR_SIZE] = "";
 	struct hb_lan *lan = NULL;
 
-	(void)state;
 	for (int i = 0; i < 7; i++) {
 		struct hb_lan_config c = net_config(0);
 
@@ -337,13 +327,12 @@ static void test_bad_config(void **state)
 }
 
 /* Who has no peers needs no address. */
-static void test_alone(void **state)
+TEST(alone)
 {
 	struct hb_lan_config config = net_config(0);
 	char error[HB_ERROR_SIZE] = "";
 	struct hb_lan *lan = NULL;
 
-	(void)state;
 	config.limits.n_nodes = 1;
 	config.n_links = 0;
 	assert_int_equal(hb_lan_new(&config, &lan, error), 0);
@@ -400,11 +389,11 @@ static void stop_two(struct node *nodes)
 	nodes[1].lan = hb_lan_free(nodes[1].lan);
 }
 
-static void test_ipv6(void **state)
+/* From here on tests change the namespace: they are the last ones. */
+TEST(ipv6)
 {
 	struct node nodes[2];
 
-	(void)state;
 	if (!own_namespace())
 		skip();
 	shell("ip addr add fd00:7::1/128 dev lo nodad");
@@ -417,7 +406,7 @@ static void test_ipv6(void **state)
 }
 
 /* ::1 itself: a node alone, whose own datagram is not taken for a peer's. */
-static void test_ipv6_loopback(void **state)
+TEST(ipv6_loopback)
 {
 	struct hb_lan_config config = two_nodes(0, "::1", "::1");
 	struct hb_lan *lan = NULL;
@@ -425,7 +414,6 @@ static void test_ipv6_loopback(void **state)
 	struct sockaddr_in6 to = {.sin6_family = AF_INET6, .sin6_port = htons(NET_PORT)};
 	int fd;
 
-	(void)state;
 	if (!own_namespace())
 		skip();
 	assert_int_equal(hb_lan_new(&config, &lan, error), -EINVAL); /* twice the same */
@@ -476,9 +464,8 @@ static void flap(const char *first, const char *second, const char *add, const c
 	shell(del);
 }
 
-static void test_flap(void **state)
+TEST(flap)
 {
-	(void)state;
 	if (!own_namespace())
 		skip();
 	flap("10.77.0.1", "10.77.0.2",
@@ -487,22 +474,4 @@ static void test_flap(void **state)
 	flap("fd00:8::1", "fd00:8::2",
 	     "ip addr add fd00:8::1/128 dev lo nodad; ip addr add fd00:8::2/128 dev lo nodad",
 	     "ip addr del fd00:8::1/128 dev lo; ip addr del fd00:8::2/128 dev lo");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_exchange),
-		cmocka_unit_test(test_rotation),
-		cmocka_unit_test(test_blob),
-		cmocka_unit_test(test_second_agent),
-		cmocka_unit_test(test_bad_addresses),
-		cmocka_unit_test(test_bad_config),
-		cmocka_unit_test(test_alone),
-		cmocka_unit_test(test_ipv6),
-		cmocka_unit_test(test_ipv6_loopback),
-		cmocka_unit_test(test_flap), /* the last three change the namespace */
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Parts that leave out what part 0 says of each peer (docs/wire.md, Parts). */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 #include "hb/internal.h"
 #include "tests/unit/hb_net.h"
+#include "tests/unit/test.h"
 #include "util/digest.h"
 
 static const struct hb_limits CROWD = {.n_nodes = 32, .n_groups = 50, .n_resources = 50};
@@ -36,7 +32,7 @@ static unsigned int count_parts(const struct vector *v, bool lean)
 }
 
 /* With many nodes that is most of a datagram. */
-static void test_fewer_parts(void **)
+TEST(fewer_parts)
 {
 	static struct vector_rows rows;
 	static struct vector v;
@@ -112,7 +108,7 @@ static unsigned int receive(struct net *net, unsigned int *ret_groups)
 	return n;
 }
 
-static void test_filled_in(void **state)
+TEST(filled_in, setup, net_teardown)
 {
 	static struct datagram a[PARTS_MAX], b[PARTS_MAX];
 	struct net *net = *state;
@@ -135,7 +131,7 @@ static void test_filled_in(void **state)
 }
 
 /* Without part 0, or with that of another vector, nobody knows what the sender grants. */
-static void test_part_0_lost(void **state)
+TEST(part_0_lost, setup, net_teardown)
 {
 	static struct datagram a[PARTS_MAX], b[PARTS_MAX];
 	struct net *net = *state;
@@ -191,7 +187,7 @@ static void make_old(const struct net *net, struct datagram *d)
 	memcpy(d->data + d->n - WIRE_MAC_BYTES, digest, WIRE_MAC_BYTES);
 }
 
-static void test_old_version(void **state)
+TEST(old_version, setup, net_teardown)
 {
 	static struct datagram parts[PARTS_MAX];
 	struct net *net = *state;
@@ -209,16 +205,4 @@ static void test_old_version(void **state)
 	net_wait(net->lan);
 	assert_int_equal(receive(net, &groups), 1);
 	assert_true(sends_lean(net, 12));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_fewer_parts),
-		cmocka_unit_test_setup_teardown(test_filled_in, setup, net_teardown),
-		cmocka_unit_test_setup_teardown(test_part_0_lost, setup, net_teardown),
-		cmocka_unit_test_setup_teardown(test_old_version, setup, net_teardown),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

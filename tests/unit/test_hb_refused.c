@@ -1,13 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Datagrams that are not what they should be, and those of a newer version. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 #include "hb/internal.h"
 #include "tests/unit/hb_vector.h"
+#include "tests/unit/test.h"
 
 #include <gnutls/crypto.h>
 
@@ -41,11 +37,10 @@ static enum hb_refusal decode(const struct sample *s, const uint8_t *data, size_
 	return hb_wire_decode(&(struct hb_datagram){data, n}, limits, &s->keys, &scratch, &decoded);
 }
 
-static void test_truncated(void **state)
+TEST(truncated)
 {
 	struct sample *s = make_sample();
 
-	(void)state;
 	for (size_t n = 0; n < s->n; n++) {
 		uint8_t *exact = malloc(n); /* so that a sanitizer sees a read beyond */
 
@@ -58,23 +53,21 @@ static void test_truncated(void **state)
 	assert_int_equal(decode(s, s->datagram, s->n, &SMALL), HB_OK);
 }
 
-static void test_oversized(void **state)
+TEST(oversized)
 {
 	struct sample *s = make_sample();
 	static uint8_t large[HB_DATAGRAM_MAX + 100];
 
-	(void)state;
 	memcpy(large, s->datagram, s->n);
 	for (size_t n = s->n + 1; n <= sizeof large; n++)
 		assert_int_equal(decode(s, large, n, &SMALL), HB_REFUSED_SIZE);
 }
 
-static void test_bit_flips(void **state)
+TEST(bit_flips)
 {
 	struct sample *s = make_sample();
 	unsigned int refused[HB_REFUSAL_COUNT_] = {};
 
-	(void)state;
 	for (size_t bit = 0; bit < s->n * 8; bit++) {
 		enum hb_refusal r;
 
@@ -116,12 +109,11 @@ static enum hb_refusal decode_changed(size_t at, uint8_t value)
 	return decode(s, s->datagram, s->n, &SMALL);
 }
 
-static void test_header(void **state)
+TEST(header)
 {
 	struct hb_limits other = SMALL;
 	struct sample *s = make_sample();
 
-	(void)state;
 	other.cluster_id++;
 	assert_int_equal(decode(s, s->datagram, s->n, &other), HB_REFUSED_CLUSTER);
 	s->keys.n = 1;
@@ -143,14 +135,13 @@ static void test_header(void **state)
 }
 
 /* A sender of a newer minor version: one more section, also right after the known ones. */
-static void test_unknown_section(void **state)
+TEST(unknown_section)
 {
 	struct sample *s = make_sample();
 	size_t end = s->n - WIRE_MAC_BYTES;
 	static const uint8_t extra[] = {200, 0, 5, 'h', 'e', 'l', 'l', 'o'};
 	static const uint8_t again[] = {SECTION_FENCES, 0, 3, 0, 0, 0x10};
 
-	(void)state;
 	memcpy(s->datagram + end, extra, sizeof extra);
 	s->datagram[5] = WIRE_MINOR + 1;
 	sign_again(s, s->n + sizeof extra);
@@ -171,7 +162,7 @@ static void test_unknown_section(void **state)
 }
 
 /* The last section as a release reads it that does not know it: the rest counts. */
-static void test_unknown_skipped(void **state)
+TEST(unknown_skipped)
 {
 	struct sample *s = make_sample();
 	struct hb_limits other = SMALL;
@@ -179,7 +170,6 @@ static void test_unknown_skipped(void **state)
 	static struct hb_decoded d;
 	size_t at = WIRE_HEADER_BYTES + WIRE_ORIGIN_BYTES;
 
-	(void)state;
 	other.objects_hash++; /* rule C3: nodes are the same, so these rows mean the same */
 	assert_int_equal(hb_wire_decode(&(struct hb_datagram){s->datagram, s->n}, &other, &s->keys,
 					&scratch, &d),
@@ -316,15 +306,14 @@ static void refuse_all(const char *(*spoil)(unsigned int i, struct sample *s))
 	}
 }
 
-static void test_out_of_range(void **state)
+TEST(out_of_range)
 {
-	(void)state;
 	refuse_all(spoil_head);
 	refuse_all(spoil_rows);
 }
 
 /* One section behind a good vector without rows, which alone decides. */
-static void test_row_bytes(void **state)
+TEST(row_bytes)
 {
 #define ROW(flags, ...)                                                                          \
 	{                                                                                        \
@@ -384,7 +373,6 @@ static void test_row_bytes(void **state)
 	uint8_t body[HB_BODY_MAX];
 	size_t n;
 
-	(void)state;
 	rng_vector(&rng, &SMALL, false, &rows, &v);
 	v.n_groups = v.n_resources = v.n_nodes = v.n_monitors = v.n_fences = v.n_volumes = 0;
 	n = hb_wire_body_encode(&v, &SMALL, &cursor, body, sizeof body);
@@ -398,23 +386,9 @@ static void test_row_bytes(void **state)
 	}
 }
 
-static void test_names(void **state)
+TEST(names)
 {
-	(void)state;
 	for (int i = 0; i < HB_REFUSAL_COUNT_; i++)
 		assert_non_null(hb_refusal_to_string((enum hb_refusal)i));
 	assert_string_equal(hb_refusal_to_string(HB_REFUSAL_COUNT_), "unknown");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_truncated),	cmocka_unit_test(test_oversized),
-		cmocka_unit_test(test_bit_flips),	cmocka_unit_test(test_header),
-		cmocka_unit_test(test_unknown_section), cmocka_unit_test(test_unknown_skipped),
-		cmocka_unit_test(test_out_of_range),	cmocka_unit_test(test_row_bytes),
-		cmocka_unit_test(test_names),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

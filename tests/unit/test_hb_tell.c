@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Who is sent which rows of a vector (docs/wire.md, Parts). */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 #include "tests/unit/hb_vector.h"
+#include "tests/unit/test.h"
 
 static const struct hb_limits MANY = {.n_nodes = 32, .n_groups = 50, .n_resources = 50};
 
@@ -84,7 +80,7 @@ static void change_group(struct sending *s, unsigned int group)
 }
 
 /* Nothing has changed: a part with each beat, and all rows after some of them. */
-static void test_turn(void **)
+TEST(turn)
 {
 	struct sending *s = start();
 	node_mask had[50] = {0};
@@ -104,7 +100,7 @@ static void test_turn(void **)
 }
 
 /* What changes goes to all at once, and with the next beats; and nothing else does. */
-static void test_change(void **)
+TEST(change)
 {
 	struct sending *s = start();
 
@@ -126,7 +122,7 @@ static void test_change(void **)
 
 /* Many nodes learn each row from its writer: were each to pass it on to all, their number squared
  * would be sent. */
-static void test_passed_on(void **)
+TEST(passed_on)
 {
 	struct sending *s = start();
 
@@ -142,7 +138,7 @@ static void test_passed_on(void **)
 }
 
 /* Who lacks rows gets all of them, and nobody else does. */
-static void test_whole(void **)
+TEST(whole)
 {
 	struct sending *s = start();
 
@@ -154,7 +150,7 @@ static void test_whole(void **)
 }
 
 /* A small cluster has one datagram for all that there is to say. */
-static void test_small(void **)
+TEST(small)
 {
 	static struct vector_rows rows;
 	struct hb_teller teller = {};
@@ -178,15 +174,4 @@ static void test_small(void **)
 		assert_int_equal(parts, 1);
 		assert_int_equal(to, 6);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_turn),	  cmocka_unit_test(test_change),
-		cmocka_unit_test(test_passed_on), cmocka_unit_test(test_whole),
-		cmocka_unit_test(test_small),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 #include "hb/window.h"
+#include "tests/unit/test.h"
 
 struct step {
 	uint64_t incarnation, sequence;
@@ -22,11 +18,10 @@ static const struct step SENDINGS[] = {
 	{2, 0, 0, SENDING_PART, 0},   {3, 0, 0, SENDING_NEW, 0},
 };
 
-static void test_sending(void **state)
+TEST(sending)
 {
 	struct sending s = {};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof SENDINGS / sizeof *SENDINGS; i++) {
 		const struct step *t = &SENDINGS[i];
 		struct datagram_id id = {t->incarnation, t->sequence, t->part};
@@ -60,12 +55,11 @@ static const struct step LINK[] = {
 	{6, 1, 0, LINK_NEWS, 12},
 };
 
-static void test_link(void **state)
+TEST(link)
 {
 	struct link_window w = {};
 	uint64_t lost = 0;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof LINK / sizeof *LINK; i++) {
 		const struct step *t = &LINK[i];
 		struct datagram_id id = {t->incarnation, t->sequence, t->part};
@@ -78,14 +72,13 @@ static void test_link(void **state)
 }
 
 /* Against a record of every number: each that left the window without having come is lost. */
-static void test_link_lost(void **state)
+TEST(link_lost)
 {
 	enum { NUMBERS = 20000 };
 	static bool came[NUMBERS + LINK_WINDOW];
 	struct link_window w = {};
 	uint64_t lost = 0, seed = 1, newest = LINK_WINDOW;
 
-	(void)state;
 	for (uint64_t n = 0; n <= newest; n++)
 		came[n] = true;
 	assert_int_equal(link_window_take(&w, &(struct datagram_id){1, newest, 0}, &lost),
@@ -113,7 +106,7 @@ static void test_link_lost(void **state)
 	assert_true(lost > 1000);
 }
 
-static void test_blobs(void **state)
+TEST(blobs)
 {
 	static const struct step steps[] = {
 		{2, 7, 0, SENDING_NEW, 0},  {2, 7, 0, SENDING_SEEN, 0},
@@ -126,7 +119,6 @@ static void test_blobs(void **state)
 	};
 	struct blob_window w = {};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
 		struct datagram_id id = {steps[i].incarnation, steps[i].sequence, 0};
 		enum sending_order order = blob_window_take(&w, &id);
@@ -136,13 +128,12 @@ static void test_blobs(void **state)
 	}
 }
 
-static void test_rtt(void **state)
+TEST(rtt)
 {
 	struct rtt rtt = {};
 	struct hb_link_stats stats = {.rtt_us_max = 99};
 	struct peer_entry entry = {};
 
-	(void)state;
 	rtt_percentiles(&rtt, &stats);
 	assert_int_equal(stats.rtt_us_max, 0);
 	for (uint64_t i = 1; i <= 1000; i++) { /* round trips of 1001 to 2000 us */
@@ -156,15 +147,4 @@ static void test_rtt(void **state)
 	assert_int_equal(stats.rtt_us_max, 2000);
 	assert_int_equal(stats.rtt_us_p50, 1873 + 63);
 	assert_int_equal(stats.rtt_us_p99, 1873 + 125);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_sending),	  cmocka_unit_test(test_link),
-		cmocka_unit_test(test_link_lost), cmocka_unit_test(test_blobs),
-		cmocka_unit_test(test_rtt),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

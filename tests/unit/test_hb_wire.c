@@ -1,13 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What is written to the wire is read again, in as many parts as it takes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 #include "hb/internal.h"
 #include "tests/unit/hb_vector.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -135,7 +131,7 @@ static void roundtrip(uint64_t seed, const struct hb_limits *limits, bool most)
 }
 
 /* All bytes that every row may have: still each part has at least one row. */
-static void test_roundtrip_fullest(void **state)
+TEST(roundtrip_fullest)
 {
 	static struct vector_rows rows, scratch;
 	static struct assembly as;
@@ -145,7 +141,6 @@ static void test_roundtrip_fullest(void **state)
 	struct vector v, back;
 	unsigned int parts = 0;
 
-	(void)state;
 	rng_vector(&rng, &LARGEST, true, &rows, &v);
 	v.head.request = (struct request){.kind = REQUEST_NODE_STOP};
 	for (unsigned int i = 0; i < GROUPS_MAX; i++)
@@ -191,7 +186,7 @@ static void make_realistic(const struct hb_limits *limits, struct vector_rows *r
 }
 
 /* What docs/wire.md promises for clusters as they are. */
-static void test_usual_sizes(void **state)
+TEST(usual_sizes)
 {
 	static const struct {
 		struct hb_limits limits;
@@ -208,7 +203,6 @@ static void test_usual_sizes(void **state)
 	static struct vector_rows rows;
 	uint8_t body[HB_BODY_MAX];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct hb_cursor cursor = {.lean = cases[i].lean};
 		unsigned int parts = 0;
@@ -225,7 +219,7 @@ static void test_usual_sizes(void **state)
 }
 
 /* Rule C3: what indexes of a peer with other objects mean is not known, but it is heard. */
-static void test_other_objects(void **state)
+TEST(other_objects)
 {
 	static struct vector_rows rows, scratch;
 	static uint8_t body[65536];
@@ -235,7 +229,6 @@ static void test_other_objects(void **state)
 	struct vector v, back;
 	size_t n;
 
-	(void)state;
 	rng_vector(&rng, &LARGEST, true, &rows, &v);
 	v.head.request = (struct request){.kind = REQUEST_GROUP_STOP, .group = GROUPS_MAX - 1};
 	n = hb_wire_body_encode(&v, &LARGEST, &cursor, body, sizeof body);
@@ -252,7 +245,7 @@ static void test_other_objects(void **state)
 }
 
 /* Each part has the next answers, whatever the rows do. */
-static void test_answers(void **state)
+TEST(answers)
 {
 	static struct vector_rows rows, scratch;
 	struct rng rng = {3};
@@ -261,7 +254,6 @@ static void test_answers(void **state)
 	uint8_t body[HB_BODY_MAX];
 	unsigned int next = 0;
 
-	(void)state;
 	rng_vector(&rng, &LARGEST, true, &rows, &v);
 	for (unsigned int turn = 0; turn < 500; turn++) {
 		size_t n;
@@ -283,23 +275,20 @@ static void test_answers(void **state)
 	}
 }
 
-static void test_roundtrip_small(void **state)
+TEST(roundtrip_small)
 {
-	(void)state;
 	for (uint64_t seed = 0; seed < 3000; seed++)
 		roundtrip(seed, &SMALL, false);
 }
 
-static void test_roundtrip_largest(void **state)
+TEST(roundtrip_largest)
 {
-	(void)state;
 	for (uint64_t seed = 0; seed < 100; seed++)
 		roundtrip(seed, &LARGEST, seed % 2);
 }
 
-static void test_roundtrip_any_size(void **state)
+TEST(roundtrip_any_size)
 {
-	(void)state;
 	for (uint64_t seed = 0; seed < 1000; seed++) {
 		struct rng rng = {~seed};
 		struct hb_limits limits = {
@@ -317,7 +306,7 @@ static void test_roundtrip_any_size(void **state)
 }
 
 /* The simulator sends the body alone; a large buffer takes all rows at once. */
-static void test_body_whole(void **state)
+TEST(body_whole)
 {
 	static struct vector_rows rows, scratch;
 	static uint8_t body[65536];
@@ -326,7 +315,6 @@ static void test_body_whole(void **state)
 	struct vector v, back;
 	size_t n;
 
-	(void)state;
 	rng_vector(&rng, &LARGEST, false, &rows, &v);
 	v.head.n_answers = 0;
 	rows.fences[0].off = 1;
@@ -342,7 +330,7 @@ static void test_body_whole(void **state)
 
 /* An order ends: the row that says nothing any more is told as long as another row says something,
  * also when its part has only such rows. */
-static void test_fence_parts(void **state)
+TEST(fence_parts)
 {
 	static struct vector_rows rows, scratch;
 	struct rng rng = {9};
@@ -352,7 +340,6 @@ static void test_fence_parts(void **state)
 	unsigned int parts = 0, told = 0;
 	size_t bare;
 
-	(void)state;
 	rng_vector(&rng, &LARGEST, false, &rows, &v);
 	v.head.request = (struct request){};
 	v.head.n_answers = 0;
@@ -380,7 +367,7 @@ static void test_fence_parts(void **state)
 	assert_int_equal(hb_wire_body_encode(&v, &LARGEST, &cursor, body, sizeof body), bare);
 }
 
-static void test_blob(void **state)
+TEST(blob)
 {
 	static uint8_t data[HB_BLOB_MAX + 1];
 	uint8_t datagram[HB_DATAGRAM_MAX];
@@ -388,7 +375,6 @@ static void test_blob(void **state)
 	static struct vector_rows scratch;
 	struct hb_decoded d;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof data; i++)
 		data[i] = (uint8_t)(i * 7);
 	for (size_t n = 0; n <= HB_BLOB_MAX; n += 100) {
@@ -466,7 +452,7 @@ static void check_seed(const char *name, size_t limits, const uint8_t *datagram,
 			 HB_OK);
 }
 
-static void test_seeds(void **state)
+TEST(seeds)
 {
 	static struct vector_rows rows;
 	uint8_t datagram[HB_DATAGRAM_MAX];
@@ -478,7 +464,6 @@ static void test_seeds(void **state)
 			       .data = (const uint8_t *)"hello",
 			       .n = 5};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof SEED_LIMITS / sizeof *SEED_LIMITS; i++) {
 		struct rng rng = {i + 1};
 		struct hb_cursor cursor = {};
@@ -500,23 +485,4 @@ static void test_seeds(void **state)
 	}
 	check_seed("blob", 0, datagram,
 		   (size_t)hb_wire_encode_blob(&blob, &SEED_LIMITS[0], &SEED_KEYS, datagram));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_roundtrip_fullest),
-		cmocka_unit_test(test_usual_sizes),
-		cmocka_unit_test(test_other_objects),
-		cmocka_unit_test(test_answers),
-		cmocka_unit_test(test_roundtrip_small),
-		cmocka_unit_test(test_roundtrip_largest),
-		cmocka_unit_test(test_roundtrip_any_size),
-		cmocka_unit_test(test_body_whole),
-		cmocka_unit_test(test_fence_parts),
-		cmocka_unit_test(test_blob),
-		cmocka_unit_test(test_seeds),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -246,11 +246,10 @@ static void grant(uint8_t node, uint64_t generation, uint64_t until)
 	rig.state->peer[node].grant = generation << KERNEL_TIME_BITS | until;
 }
 
-static void test_filter(void **state)
+TEST(filter, begin)
 {
 	uint64_t now = rig_now_us(), later = now + 600 * SECOND;
 
-	(void)state;
 	check_packets(true, "nothing protected");
 	protect(fip_v4);
 	protect(fip_v6);
@@ -291,11 +290,10 @@ static void test_filter(void **state)
 }
 
 /* Rule K17: whatever the lease, neighbours learn nothing of it. */
-static void test_muted(void **state)
+TEST(muted, begin)
 {
 	const __u32 muted = KERNEL_ADDRESS_MUTED;
 
-	(void)state;
 	protect(fip_v4);
 	protect(fip_v6);
 	lease_set_word(rig.state, 1, rig_now_us() + 600 * SECOND, 3, 3);
@@ -312,13 +310,12 @@ static void test_muted(void **state)
 }
 
 /* A full map: each address is found, each of its neighbours is not. */
-static void test_filter_many(void **state)
+TEST(filter_many, begin)
 {
 	uint8_t peer[16], fip[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, [13] = 9};
 	struct frame f;
 	const __u32 one = 1;
 
-	(void)state;
 	frame_address(peer, 1, 0);
 	for (unsigned int i = 0; i < 512; i++) {
 		put16(fip + 14, 2 * i);
@@ -339,11 +336,10 @@ static void test_filter_many(void **state)
 }
 
 /* Probes and answers are not what the filter is about. */
-static void test_probe_without_lease(void **state)
+TEST(probe_without_lease, begin)
 {
 	struct frame f;
 
-	(void)state;
 	protect(fip_v4);
 	frame_probe(&f, 1, 0, 0, 1);
 	(void)check_answer("protected addresses, no lease", &f);
@@ -352,17 +348,11 @@ static void test_probe_without_lease(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_filter, begin),
-		cmocka_unit_test_setup(test_muted, begin),
-		cmocka_unit_test_setup(test_filter_many, begin),
-		cmocka_unit_test_setup(test_probe_without_lease, begin),
-	};
 	int r = rig_begin(&rig);
 
 	if (r != 0)
 		return r;
-	r = cmocka_run_group_tests(tests, NULL, NULL);
+	r = tests_run(NULL, NULL);
 	rig_unload(&rig);
 	return r;
 }

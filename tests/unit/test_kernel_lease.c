@@ -7,14 +7,13 @@
 #include "tests/unit/kernel_frame.h"
 
 #include "hb/bpf/writer.h"
+#include "tests/unit/test.h"
 
 #include <pthread.h>
 #include <sched.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
-#include <cmocka.h>
 
 #define GENERATION 5ULL
 #define NOW	   1000000ULL
@@ -60,9 +59,8 @@ static struct kernel_probe granting(uint8_t from, uint64_t token, uint64_t lease
 
 /* ---- K1 ---- */
 
-static void test_token(void **state)
+TEST(token, begin)
 {
-	(void)state;
 	assert_int_equal(lease_token(&s, NOW), GENERATION << 52 | NOW);
 	lease_set_word(&s, 4096 + 6, NOW, 7, 7); /* generations have 12 bits */
 	assert_int_equal(lease_token(&s, NOW), 6ULL << 52 | NOW);
@@ -71,9 +69,8 @@ static void test_token(void **state)
 
 /* ---- K2, K3 ---- */
 
-static void test_word(void **state)
+TEST(word, begin)
 {
-	(void)state;
 	assert_true(lease_valid(&s, NOW));
 	assert_true(lease_valid(&s, NOW + LEASE - 1));
 	assert_false(lease_valid(&s, NOW + LEASE));
@@ -89,11 +86,10 @@ static void set_grant(uint8_t node, uint64_t generation, uint64_t until)
 	s.peer[node].grant = generation << KERNEL_TIME_BITS | until;
 }
 
-static void test_quorum(void **state)
+TEST(quorum, begin)
 {
 	uint64_t late = NOW + 2 * LEASE;
 
-	(void)state;
 	assert_false(lease_valid(&s, late));
 	set_grant(1, GENERATION, late + 1);
 	assert_false(lease_valid(&s, late)); /* 2 of 4 votes are half, no quorum */
@@ -117,9 +113,8 @@ static void test_quorum(void **state)
 	assert_false(lease_valid(&s, late)); /* L7 */
 }
 
-static void test_single_node(void **state)
+TEST(single_node, begin)
 {
-	(void)state;
 	s.votes_total = 1;
 	assert_true(lease_valid(&s, NOW + 100 * LEASE));
 	lease_set_word(&s, GENERATION, 0, 7, 7);
@@ -129,9 +124,8 @@ static void test_single_node(void **state)
 }
 
 /* All nodes count, none twice. */
-static void test_many_nodes(void **state)
+TEST(many_nodes, begin)
 {
-	(void)state;
 	s.votes_total = 32;
 	for (unsigned int n = 1; n < KERNEL_NODES_MAX; n++)
 		s.peer[n].votes = 1;
@@ -154,7 +148,7 @@ struct grant_case {
 	bool taken;
 };
 
-static void test_grants(void **state)
+TEST(grants, begin)
 {
 	static const struct grant_case cases[] = {
 		{"good", MADE, LEASE, FRAME_INCARNATION, 0, NOW, true},
@@ -189,11 +183,10 @@ static void test_grants(void **state)
 	}
 }
 
-static void test_grant_grows(void **state)
+TEST(grant_grows, begin)
 {
 	struct kernel_probe p = granting(1, MADE, LEASE);
 
-	(void)state;
 	assert_true(lease_answer(&s, &p, 0, NOW));
 	p = granting(1, MADE - 50, LEASE); /* overtaken on its way by another link */
 	p.link = 1;
@@ -207,11 +200,10 @@ static void test_grant_grows(void **state)
 }
 
 /* Grants prolong each other without the agent, and what has lapsed stays so. */
-static void test_continuity(void **state)
+TEST(continuity, begin)
 {
 	uint64_t now = NOW, stamp = 1;
 
-	(void)state;
 	for (int i = 0; i < 1000; i++, now += LEASE / 2) {
 		for (uint8_t n = 1; n <= 2; n++) {
 			struct kernel_probe p = granting(n, lease_token(&s, now), LEASE);
@@ -235,7 +227,7 @@ static void test_continuity(void **state)
 
 /* ---- K5 ---- */
 
-static void test_refusal(void **state)
+TEST(refusal, begin)
 {
 	static const struct {
 		const char *name;
@@ -267,11 +259,10 @@ static void test_refusal(void **state)
 	}
 }
 
-static void test_refusal_is_of_one_generation(void **state)
+TEST(refusal_is_of_one_generation, begin)
 {
 	struct kernel_probe p = granting(2, MADE, LEASE);
 
-	(void)state;
 	set_grant(1, GENERATION, NOW + LEASE);
 	p.flags |= KERNEL_FLAG_OUTSIDE;
 	p.installed = 8;
@@ -297,11 +288,10 @@ static void test_refusal_is_of_one_generation(void **state)
 }
 
 /* What the agent has yet to tell is refused before it does; not what comes of a newer view. */
-static void test_refusal_of_what_follows(void **state)
+TEST(refusal_of_what_follows, begin)
 {
 	struct kernel_probe p = probe_of(2);
 
-	(void)state;
 	lease_set_word(&s, GENERATION, 0, 0, 0);
 	p.flags = KERNEL_FLAG_OUTSIDE;
 	p.installed = 8;
@@ -326,9 +316,8 @@ static void test_refusal_of_what_follows(void **state)
 
 /* ---- K7 ---- */
 
-static void test_read_back(void **state)
+TEST(read_back, begin)
 {
-	(void)state;
 	set_grant(1, GENERATION, NOW + 1);
 	set_grant(2, GENERATION - 1, NOW + 2);
 	assert_int_equal(lease_granted_until(&s, 1), NOW + 1);
@@ -337,7 +326,7 @@ static void test_read_back(void **state)
 
 /* ---- K8, K9 ---- */
 
-static void test_delegation(void **state)
+TEST(delegation, begin)
 {
 	static const struct {
 		const char *name;
@@ -371,19 +360,17 @@ static void test_delegation(void **state)
 	}
 }
 
-static void test_granted_at_grows(void **state)
+TEST(granted_at_grows, begin)
 {
-	(void)state;
 	assert_true(lease_raise(&s.peer[1].granted_at, NOW));
 	assert_true(lease_raise(&s.peer[1].granted_at, NOW - 1)); /* another CPU was later */
 	assert_int_equal(s.peer[1].granted_at, NOW);
 }
 
-static void test_not_delegated_to_other_life_of_ours(void **state)
+TEST(not_delegated_to_other_life_of_ours, begin)
 {
 	struct kernel_probe p = probe_of(1);
 
-	(void)state;
 	s.peer[1].grant_incarnation = FRAME_PEER;
 	p.lease_epoch = 9;
 	p.to_incarnation = FRAME_INCARNATION - 1;
@@ -392,12 +379,11 @@ static void test_not_delegated_to_other_life_of_ours(void **state)
 	assert_int_equal(s.peer[1].granted_at, 0);
 }
 
-static void test_take_back(void **state)
+TEST(take_back, begin)
 {
 	__u64 incarnation[KERNEL_NODES_MAX] = {0, FRAME_PEER, FRAME_PEER};
 	__u64 excluded[KERNEL_NODES_MAX] = {0, 3, 4}, at[KERNEL_NODES_MAX];
 
-	(void)state;
 	lease_delegate(&s, incarnation, excluded, LEASE, at);
 	assert_true(lease_raise(&s.peer[1].granted_at, NOW));
 	assert_true(lease_raise(&s.peer[2].granted_at, NOW + 1));
@@ -416,11 +402,10 @@ static void test_take_back(void **state)
 
 /* ---- the answer ---- */
 
-static void test_answer(void **state)
+TEST(answer, begin)
 {
 	struct kernel_probe p = probe_of(2), was;
 
-	(void)state;
 	s.progress = 77;
 	s.progress_at = NOW - 300;
 	p.to = 0;
@@ -510,7 +495,7 @@ static void race_overlap(const struct race *r, unsigned int round)
  * The agent delegates, takes back and reads the time of the newest grant (K9). Whatever the
  * kernel decides from then on until the next delegation is no grant that is newer.
  */
-static void test_race(void **state)
+TEST(race, begin)
 {
 	static struct race r;
 	uint64_t with_grants = 0, last = 0;
@@ -518,7 +503,6 @@ static void test_race(void **state)
 	unsigned int i;
 	pthread_t thread;
 
-	(void)state;
 	assert_int_equal(pthread_create(&thread, NULL, race_kernel, &r), 0);
 	for (i = 0; i < ROUNDS; i++) {
 		time_t took = time(NULL) - begun;
@@ -551,7 +535,7 @@ static void test_race(void **state)
  *   openssl mac -macopt hexkey:000102030405060708090a0b0c0d0e0f -macopt size:16 -in FILE SIPHASH
  * (OpenSSL 3.0.19); the first and the second are also in the table of SipHash's authors.
  */
-static void test_siphash(void **state)
+TEST(siphash, begin)
 {
 	static const struct {
 		size_t n;
@@ -566,7 +550,6 @@ static void test_siphash(void **state)
 	uint8_t message[104], got[16];
 	__u64 words[13], mac[2];
 
-	(void)state;
 	for (uint8_t i = 0; i < sizeof(message); i++)
 		message[i] = i;
 	memcpy(words, message, sizeof(words));
@@ -580,12 +563,11 @@ static void test_siphash(void **state)
 
 /* ---- hints ---- */
 
-static void test_hints(void **state)
+TEST(hints, begin)
 {
 	uint8_t two[2][16] = {{[12] = 10, [15] = 1}, {[12] = 10, [15] = 2}};
 	unsigned int bits = 0;
 
-	(void)state;
 	lease_hint_set(&s, two[0]);
 	lease_hint_set(&s, two[1]);
 	lease_hint_set(&s, two[1]);
@@ -605,32 +587,4 @@ static void test_hints(void **state)
 	}
 	for (unsigned int i = 0; i < KERNEL_HINT_WORDS; i++)
 		assert_int_equal(s.hint[i], UINT64_MAX);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_token, begin),
-		cmocka_unit_test_setup(test_word, begin),
-		cmocka_unit_test_setup(test_quorum, begin),
-		cmocka_unit_test_setup(test_single_node, begin),
-		cmocka_unit_test_setup(test_many_nodes, begin),
-		cmocka_unit_test_setup(test_grants, begin),
-		cmocka_unit_test_setup(test_grant_grows, begin),
-		cmocka_unit_test_setup(test_continuity, begin),
-		cmocka_unit_test_setup(test_refusal, begin),
-		cmocka_unit_test_setup(test_refusal_is_of_one_generation, begin),
-		cmocka_unit_test_setup(test_refusal_of_what_follows, begin),
-		cmocka_unit_test_setup(test_read_back, begin),
-		cmocka_unit_test_setup(test_delegation, begin),
-		cmocka_unit_test_setup(test_granted_at_grows, begin),
-		cmocka_unit_test_setup(test_not_delegated_to_other_life_of_ours, begin),
-		cmocka_unit_test_setup(test_take_back, begin),
-		cmocka_unit_test_setup(test_answer, begin),
-		cmocka_unit_test_setup(test_race, begin),
-		cmocka_unit_test_setup(test_siphash, begin),
-		cmocka_unit_test_setup(test_hints, begin),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

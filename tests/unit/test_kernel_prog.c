@@ -22,7 +22,7 @@ static void check_refused(const char *name, const struct frame *f, int verdict, 
 	check_state(name, &was, count);
 }
 
-static void test_answers(void **state)
+TEST(answers, begin)
 {
 	static const struct {
 		const char *name;
@@ -40,7 +40,6 @@ static void test_answers(void **state)
 	uint64_t stamp = 0;
 	struct frame f;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
 		for (unsigned int key = 0; key < 2; key++) {
 			static const struct kernel_key keys[] = FRAME_KEYS;
@@ -58,11 +57,10 @@ static void test_answers(void **state)
 }
 
 /* A sum of 0 in IPv4 means none, and stays; every sum that can come of the answer is right. */
-static void test_sums(void **state)
+TEST(sums, begin)
 {
 	struct frame f;
 
-	(void)state;
 	frame_probe(&f, 1, 0, 0, 1);
 	put16(f.bytes + f.transport + 6, 0);
 	(void)check_answer("no sum", &f);
@@ -72,11 +70,10 @@ static void test_sums(void **state)
 	}
 }
 
-static void test_agent_is_there(void **state)
+TEST(agent_is_there, begin)
 {
 	struct frame f;
 
-	(void)state;
 	for (uint8_t link = 0; link < 2; link++) {
 		int fd = rig_socket(link);
 
@@ -116,12 +113,11 @@ static struct frame probe_with(uint64_t stamp, const struct field *fields, size_
 	probe_with(stamp, (const struct field[]){__VA_ARGS__}, \
 		   sizeof((const struct field[]){__VA_ARGS__}) / sizeof(struct field))
 
-static void test_lease_in_answers(void **state)
+TEST(lease_in_answers, begin)
 {
 	uint64_t now = rig_now_us(), token;
 	struct frame f;
 
-	(void)state;
 	lease_set_word(rig.state, 5, now + 60 * SECOND, 9, 9);
 	frame_probe(&f, 1, 0, 0, 1);
 	assert_int_equal(check_answer("leased", &f), KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
@@ -286,9 +282,8 @@ static void check_bad(const struct bad *bad, size_t n, uint8_t link, unsigned in
 	}
 }
 
-static void test_refused(void **state)
+TEST(refused, begin)
 {
-	(void)state;
 	for (unsigned int tags = 0; tags <= 2; tags++) {
 		check_bad(bad_both, COUNT(bad_both), 0, tags);
 		check_bad(bad_both, COUNT(bad_both), 1, tags);
@@ -298,11 +293,10 @@ static void test_refused(void **state)
 }
 
 /* An incarnation of 0 means none everywhere. */
-static void test_no_incarnation(void **state)
+TEST(no_incarnation, begin)
 {
 	struct frame f = PROBE_WITH(1, {AT_INCARNATION, 0});
 
-	(void)state;
 	check_refused("prober without", &f, DROP, KERNEL_COUNT_FORMAT);
 	frame_probe(&f, 1, 0, 0, 1);
 	rig.state->incarnation = 0;
@@ -312,11 +306,10 @@ static void test_no_incarnation(void **state)
 }
 
 /* An absent address is never that of a packet; an absent key signs nothing. */
-static void test_unset(void **state)
+TEST(unset, begin)
 {
 	struct frame f;
 
-	(void)state;
 	frame_probe(&f, 1, 1, 0, 1);
 	memset(f.bytes + f.network + 8, 0, 16);
 	memset(rig.state->peer[1].address[1], 0, 16);
@@ -331,7 +324,7 @@ static void test_unset(void **state)
 }
 
 /* What the map has beyond the numbers of nodes and links does not count, nor what it has of us. */
-static void test_beyond(void **state)
+TEST(beyond, begin)
 {
 	static const struct {
 		const char *name;
@@ -342,7 +335,6 @@ static void test_beyond(void **state)
 		{"link 2 of 2", AT_LINK, 2}, {"link 10", AT_LINK, 10},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		struct kernel_state *s = rig.state;
 		struct frame f;
@@ -359,11 +351,10 @@ static void test_beyond(void **state)
 	}
 }
 
-static void test_each_byte_counts(void **state)
+TEST(each_byte_counts, begin)
 {
 	struct frame f;
 
-	(void)state;
 	for (int at = 0; at < KERNEL_PROBE_BYTES; at++) {
 		struct kernel_state was = *rig.state;
 		struct frame out;
@@ -383,11 +374,10 @@ static void test_each_byte_counts(void **state)
 
 /* Frames cut off anywhere, and with more behind. TEST_RUN wants whole headers of what it
  * takes for IP, which is not what is behind a tag. */
-static void test_lengths(void **state)
+TEST(lengths, begin)
 {
 	char name[64];
 
-	(void)state;
 	for (uint8_t link = 0; link < 2; link++) {
 		for (unsigned int tags = 0; tags <= 2; tags++) {
 			struct frame f, part;
@@ -410,11 +400,10 @@ static void test_lengths(void **state)
 }
 
 /* Source routes and the like are not followed; without our magic they are none of our business. */
-static void test_options(void **state)
+TEST(options, begin)
 {
 	struct frame f, plain;
 
-	(void)state;
 	for (unsigned int words = 1; words <= 10; words++) {
 		frame_probe(&plain, 1, 0, 0, 0x1000);
 		f = plain;
@@ -432,11 +421,10 @@ static void test_options(void **state)
 	}
 }
 
-static void test_replays(void **state)
+TEST(replays, begin)
 {
 	struct frame f;
 
-	(void)state;
 	frame_probe(&f, 1, 0, 0, 100);
 	(void)check_answer("first", &f);
 	check_refused("twice", &f, DROP, KERNEL_COUNT_REPLAY);
@@ -503,12 +491,11 @@ static void check_mutation(const struct frame *good, struct frame *f, unsigned i
 	assert_memory_equal(&was, rig.state, sizeof(was));
 }
 
-static void test_mutations(void **state)
+TEST(mutations, begin)
 {
 	unsigned int answers = 0, rounds = 60000;
 	struct rng rng = {42};
 
-	(void)state;
 	for (unsigned int i = 0; i < rounds; i++) {
 		struct frame good, f;
 
@@ -523,27 +510,12 @@ static void test_mutations(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_answers, begin),
-		cmocka_unit_test_setup(test_sums, begin),
-		cmocka_unit_test_setup(test_agent_is_there, begin),
-		cmocka_unit_test_setup(test_lease_in_answers, begin),
-		cmocka_unit_test_setup(test_refused, begin),
-		cmocka_unit_test_setup(test_no_incarnation, begin),
-		cmocka_unit_test_setup(test_unset, begin),
-		cmocka_unit_test_setup(test_beyond, begin),
-		cmocka_unit_test_setup(test_each_byte_counts, begin),
-		cmocka_unit_test_setup(test_lengths, begin),
-		cmocka_unit_test_setup(test_options, begin),
-		cmocka_unit_test_setup(test_replays, begin),
-		cmocka_unit_test_setup(test_mutations, begin),
-	};
 	int r = rig_begin(&rig);
 
 	if (r != 0)
 		return r;
 	rig_print(&rig);
-	r = cmocka_run_group_tests(tests, NULL, NULL);
+	r = tests_run(NULL, NULL);
 	rig_unload(&rig);
 	return r;
 }

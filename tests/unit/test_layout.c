@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What another build has left in memory, found by the names of its fields. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "agent/layout.h"
 #include "include/core.h"
+#include "tests/unit/test.h"
 
 #include <bpf/btf.h>
 #include <errno.h>
@@ -134,12 +131,11 @@ static int translate(const struct old *from, struct new *to)
 	return r;
 }
 
-static void test_by_name(void **state)
+TEST(by_name)
 {
 	struct old from = left;
 	struct new to;
 
-	(void)state;
 	from.pointer = &from;
 	assert_int_equal(translate(&from, &to), 0);
 	assert_string_equal(to.name, "abc");
@@ -148,12 +144,11 @@ static void test_by_name(void **state)
 	assert_true(to.parts[1].a == 3 && to.parts[1].b == UINT32_MAX);
 }
 
-static void test_too_large(void **state)
+TEST(too_large)
 {
 	struct old number = left, list = left;
 	struct new to;
 
-	(void)state;
 	number.number = 256;
 	assert_int_equal(translate(&number, &to), -ERANGE);
 	list.parts[2].b = 1;
@@ -161,13 +156,12 @@ static void test_too_large(void **state)
 }
 
 /* Each byte of it is reached, but for pointers. */
-static void test_core(void **state)
+TEST(core)
 {
 	uint8_t *from = malloc(core_size()), *to = calloc(1, core_size());
 	struct layout core = layout_of_core;
 	size_t differ = 0;
 
-	(void)state;
 	assert_true(from && to);
 	for (size_t i = 0; i < core_size(); i++)
 		from[i] = (uint8_t)(i % 255 + 1);
@@ -182,26 +176,13 @@ static void test_core(void **state)
 	free(to);
 }
 
-static void test_damaged(void **state)
+TEST(damaged)
 {
 	const struct layout none = {"nothing", 7, 0};
 	struct old from = left;
 	struct new to = {0};
 
-	(void)state;
 	assert_int_equal(layout_copy("core", &none, &from, &layout_of_core, &to), -EINVAL);
 	assert_int_equal(layout_copy("none", &layout_of_core, &from, &layout_of_core, &to),
 			 -EINVAL);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_by_name),
-		cmocka_unit_test(test_too_large),
-		cmocka_unit_test(test_core),
-		cmocka_unit_test(test_damaged),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

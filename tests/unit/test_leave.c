@@ -2,13 +2,11 @@
 /* How long an agent that is told to end waits for what runs here. */
 #include "agent/leave.h"
 #include "include/core.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #define SECONDS(n) ((uint64_t)(n)*USEC_PER_SEC)
 
@@ -48,7 +46,7 @@ static void assert_limit(const struct config *config, const struct leave_group *
 	assert_in_range(us, SECONDS(stops_s + 7 * resources), SECONDS(stops_s + 11 * resources));
 }
 
-static void test_only_what_is_here(void **state)
+TEST(only_what_is_here, set_up, tear_down)
 {
 	struct leave_group groups[GROUPS] = {[WEB] = {true, true}, [ELSEWHERE] = {false, true}};
 
@@ -59,7 +57,7 @@ static void test_only_what_is_here(void **state)
 	assert_int_equal(leave_limit_us(*state, groups), 0);
 }
 
-static void test_repeated(void **state)
+TEST(repeated, set_up, tear_down)
 {
 	const struct leave_group groups[GROUPS] = {[DB] = {true, true}};
 	struct config *config = *state;
@@ -69,7 +67,7 @@ static void test_repeated(void **state)
 }
 
 /* The database stops after the web, and that after a group of another node. */
-static void test_one_after_another(void **state)
+TEST(one_after_another, set_up, tear_down)
 {
 	struct leave_group groups[GROUPS] = {[WEB] = {true, true}, [DB] = {true, true}};
 	struct config *config = *state;
@@ -90,17 +88,4 @@ static void test_one_after_another(void **state)
 	assert_limit(config, groups, 102, 3);
 	config->groups[DB].stop_wait_when = 0;
 	assert_limit(config, groups, 60, 1);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(test_only_what_is_here),
-		TEST(test_repeated),
-		TEST(test_one_after_another),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -254,7 +254,7 @@ static void ask(struct world *w, const char *question, const char *const parts[]
 
 /* ---- tests ---- */
 
-static void test_manager_answers(void **state)
+TEST(manager_answers, begin, end)
 {
 	struct world *w = *state;
 
@@ -300,7 +300,7 @@ static void ask_events(struct world *w, struct raw *client, const char *paramete
 	raw_send_text(&w->f, client, text);
 }
 
-static void test_events(void **state)
+TEST(events, begin, end)
 {
 	static const struct {
 		unsigned int limit;
@@ -336,7 +336,7 @@ static void test_events(void **state)
 
 /* Who follows takes no place of other questions, and hears of events although the manager has been
  * killed. His process ends with him. */
-static void test_followers(void **state)
+TEST(followers, begin, end)
 {
 	struct raw followers[2 * QUESTIONS_MAX];
 	struct world *w = *state;
@@ -360,7 +360,7 @@ static void test_followers(void **state)
 
 #define SETTINGS "{\"method\":\"io.holdfast.Agent.GetSettings\",\"parameters\":"
 
-static void test_settings(void **state)
+TEST(settings, begin, end)
 {
 	struct world *w = *state;
 
@@ -391,7 +391,7 @@ static char *get_config(struct world *w, bool *ret_hidden)
 
 /* Who may not change the configuration is shown no value that may be a secret. What he gets is a
  * configuration all the same: `holdfast simulate` reads it. */
-static void test_hidden(void **state)
+TEST(hidden, begin, end)
 {
 	struct world *w = *state;
 	struct config_report *report = calloc(1, sizeof *report);
@@ -427,7 +427,7 @@ static void test_hidden(void **state)
 }
 
 /* Replies that nobody reads wait for themselves alone. */
-static void test_slow_clients(void **state)
+TEST(slow_clients, begin, end)
 {
 	struct world *w = *state;
 	struct raw slow[2 * QUESTIONS_MAX];
@@ -444,7 +444,7 @@ static void test_slow_clients(void **state)
 	run_until_clients(&w->f, 1);
 }
 
-static void test_oneway_question(void **state)
+TEST(oneway_question, begin, end)
 {
 	struct world *w = *state;
 
@@ -454,7 +454,7 @@ static void test_oneway_question(void **state)
 	ASK(w, EXPLAIN "{}}", "group web failed over");
 }
 
-static void test_no_manager(void **state)
+TEST(no_manager, begin, end)
 {
 	struct world *w = *state;
 
@@ -468,7 +468,7 @@ static void test_no_manager(void **state)
 }
 
 /* It hangs with a question in hand, and is killed then. The client is told, and goes on. */
-static void test_manager_dies(void **state)
+TEST(manager_dies, begin, end)
 {
 	struct world *w = *state;
 
@@ -485,7 +485,7 @@ static void test_manager_dies(void **state)
 }
 
 /* A client that may have got half a reply gets no other one. */
-static void test_half_a_reply(void **state)
+TEST(half_a_reply, begin, end)
 {
 	struct world *w = *state;
 	int listener = play_manager(), line;
@@ -500,7 +500,7 @@ static void test_half_a_reply(void **state)
 	(void)close(listener);
 }
 
-static void test_client_gone(void **state)
+TEST(client_gone, begin, end)
 {
 	struct world *w = *state;
 	int listener = play_manager();
@@ -515,18 +515,7 @@ static void test_client_gone(void **state)
 	(void)close(listener);
 }
 
-#define MANAGER_TEST(name) cmocka_unit_test_setup_teardown(test_##name, begin, end)
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		MANAGER_TEST(manager_answers), MANAGER_TEST(no_manager),
-		MANAGER_TEST(manager_dies),    MANAGER_TEST(half_a_reply),
-		MANAGER_TEST(client_gone),     MANAGER_TEST(slow_clients),
-		MANAGER_TEST(oneway_question), MANAGER_TEST(events),
-		MANAGER_TEST(followers),       MANAGER_TEST(settings),
-		MANAGER_TEST(hidden),
-	};
-
-	return cmocka_run_group_tests(tests, make_directory, remove_directory);
+	return tests_run(make_directory, remove_directory);
 }

@@ -3,10 +3,10 @@
  * children. */
 #include "include/ctl.h"
 #include "include/member.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,8 +17,6 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define STATUS(quorate, servers)                                                              \
 	"{\"parameters\":{\"status\":{\"self\":\"n1\",\"quorate\":" quorate ",\"servers\":[{" \
@@ -95,7 +93,7 @@ static void end(void)
 		}
 }
 
-static void test_find_member(void **state)
+TEST(find_member)
 {
 	static const struct {
 		const char *status;
@@ -111,7 +109,6 @@ static void test_find_member(void **state)
 	struct ctl_member member;
 	char path[64];
 
-	(void)state;
 	(void)snprintf(path, sizeof path, "%s/agent.sock", directory);
 	assert_int_equal(ctl_find_member(path, &member), -ENOENT);
 	children[1] = play(CTL_PEER_SOCKET, NULL);
@@ -149,7 +146,5 @@ static int tear_down(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test(test_find_member)};
-
-	return cmocka_run_group_tests(tests, set_up, tear_down);
+	return tests_run(set_up, tear_down);
 }

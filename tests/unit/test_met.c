@@ -1,12 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/peers/met.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #define LIFE 3
 
@@ -30,14 +24,13 @@ static int begin(void **state)
 	return 0;
 }
 
-static void test_what_each_sees_is_kept(void **state)
+TEST(what_each_sees_is_kept, begin)
 {
 	struct event_record heard = happens(EVENT_NODE_HEARD, 4), up = happens(EVENT_LINK_UP, 4),
 			    kernel = happens(EVENT_KERNEL_UP, 4),
 			    view = happens(EVENT_VIEW_INSTALLED, NODE_NONE),
 			    started = happens(EVENT_AGENT_STARTED, 4);
 
-	(void)state;
 	assert_true(met_keeps(&met, &heard, LIFE));
 	assert_true(met_keeps(&met, &up, LIFE));
 	assert_true(met_keeps(&met, &kernel, LIFE));
@@ -45,35 +38,22 @@ static void test_what_each_sees_is_kept(void **state)
 	assert_false(met_keeps(&met, &started, LIFE));
 }
 
-static void test_a_return_is_told(void **state)
+TEST(a_return_is_told, begin)
 {
 	struct event_record first = happens(EVENT_NODE_HEARD, 4),
 			    silent = happens(EVENT_NODE_SILENT, 4),
 			    again = happens(EVENT_NODE_HEARD, 4),
 			    other = happens(EVENT_NODE_HEARD, 5);
 
-	(void)state;
 	assert_true(met_keeps(&met, &first, LIFE));
 	assert_false(met_keeps(&met, &silent, LIFE));
 	assert_false(met_keeps(&met, &again, LIFE));
 	assert_true(met_keeps(&met, &other, LIFE));
 }
 
-static void test_a_former_life_is_told(void **state)
+TEST(a_former_life_is_told, begin)
 {
 	struct event_record former = happens(EVENT_NODE_HEARD, 4);
 
-	(void)state;
 	assert_false(met_keeps(&met, &former, LIFE + 1));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_what_each_sees_is_kept, begin),
-		cmocka_unit_test_setup(test_a_return_is_told, begin),
-		cmocka_unit_test_setup(test_a_former_life_is_told, begin),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 #include <signal.h>
 #include <sys/wait.h>
 
-static void test_retries_and_further_rounds(void **state)
+TEST(retries_and_further_rounds, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 
@@ -19,7 +19,7 @@ static void test_retries_and_further_rounds(void **state)
 	(void)await_status(w, 0, MONITOR_NORMAL);
 }
 
-static void test_dummy_failure(void **state)
+TEST(dummy_failure, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 
@@ -32,7 +32,7 @@ static void test_dummy_failure(void **state)
 	(void)await_status(w, 0, MONITOR_NORMAL);
 }
 
-static void test_stopped_monitor_says_nothing(void **state)
+TEST(stopped_monitor_says_nothing, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	size_t n;
@@ -53,7 +53,7 @@ static void test_stopped_monitor_says_nothing(void **state)
 	(void)await_status(w, 0, MONITOR_ERROR);
 }
 
-static void test_first_wait(void **state)
+TEST(first_wait, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	ha_time start;
@@ -72,7 +72,7 @@ static void test_first_wait(void **state)
 	assert_true(ha_time_since(await_status(w, 0, MONITOR_ERROR)->at, start) >= USEC_PER_SEC);
 }
 
-static void test_ratio(void **state)
+TEST(ratio, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	const struct said *s;
@@ -87,7 +87,7 @@ static void test_ratio(void **state)
 	assert_string_equal(s->text, "not finished within 100ms");
 }
 
-static void test_timeouts_that_are_not_recovered_from(void **state)
+TEST(timeouts_that_are_not_recovered_from, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	struct monitor_config *m = add_script(w, "sleep 1000");
@@ -119,7 +119,7 @@ static void kill_worker(struct monitor_world *w)
 	}
 }
 
-static void test_process_is_started_again(void **state)
+TEST(process_is_started_again, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	pid_t first;
@@ -145,7 +145,7 @@ static void test_process_is_started_again(void **state)
 	assert_false(file_exists(w, "must-not-run"));
 }
 
-static void test_process_that_dies_again_and_again(void **state)
+TEST(process_that_dies_again_and_again, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 
@@ -171,7 +171,7 @@ static void test_process_that_dies_again_and_again(void **state)
 	expect_error(w, 0, "test failure");
 }
 
-static void test_another_configuration(void **state)
+TEST(another_configuration, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	struct config *first = w->config, *second = calloc(1, sizeof *second);
@@ -208,7 +208,7 @@ static void test_another_configuration(void **state)
 }
 
 /* It ends with the agent, and with it what it was running. */
-static void test_process_ends_with_the_agent(void **state)
+TEST(process_ends_with_the_agent, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	char command[256];
@@ -230,7 +230,7 @@ static void test_process_ends_with_the_agent(void **state)
 		assert_true(i < 600 && usleep(100000) == 0);
 }
 
-static void test_process_is_small_and_plain(void **state)
+TEST(process_is_small_and_plain, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	char command[512];
@@ -247,7 +247,7 @@ static void test_process_is_small_and_plain(void **state)
 	assert_int_equal(system(command), 0);
 }
 
-static void test_no_monitors_no_process(void **state)
+TEST(no_monitors_no_process, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	struct monitor_stats stats;
@@ -258,24 +258,4 @@ static void test_no_monitors_no_process(void **state)
 	monitor_order(w->monitors, 0, true, false);
 	monitor_stats(w->monitors, 0, &stats);
 	assert_true(stats.checks == 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		MONITOR_TEST(test_retries_and_further_rounds),
-		MONITOR_TEST(test_dummy_failure),
-		MONITOR_TEST(test_stopped_monitor_says_nothing),
-		MONITOR_TEST(test_first_wait),
-		MONITOR_TEST(test_ratio),
-		MONITOR_TEST(test_timeouts_that_are_not_recovered_from),
-		MONITOR_TEST(test_process_is_started_again),
-		MONITOR_TEST(test_process_that_dies_again_and_again),
-		MONITOR_TEST(test_another_configuration),
-		MONITOR_TEST(test_process_ends_with_the_agent),
-		MONITOR_TEST(test_process_is_small_and_plain),
-		MONITOR_TEST(test_no_monitors_no_process),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

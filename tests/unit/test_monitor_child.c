@@ -36,7 +36,7 @@ static unsigned int count_children(const struct monitor_world *w)
 
 /* It is given up and counted, no second one is started on top of it, others go on; and when it
  * ends after all, so do the checks. */
-static void test_unkillable(void **state)
+TEST(unkillable, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	static char *hang[] = {(char *)(uintptr_t) "/bin/sleep", (char *)(uintptr_t) "1000", NULL};
@@ -76,7 +76,7 @@ static void test_unkillable(void **state)
 	assert_true(stats_of(w, 0).stuck == 1);
 }
 
-static void test_stopped_while_stuck(void **state)
+TEST(stopped_while_stuck, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	static char *hang[] = {(char *)(uintptr_t) "/bin/sleep", (char *)(uintptr_t) "1000", NULL};
@@ -99,14 +99,4 @@ static void test_stopped_while_stuck(void **state)
 	assert_int_equal(sscanf(s->text, "process %d of", &pid), 1);
 	assert_int_equal(kill(pid, SIGKILL), 0);
 	assert_int_equal(unlink(flag), 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		MONITOR_TEST(test_unkillable),
-		MONITOR_TEST(test_stopped_while_stuck),
-	};
-
-	return cmocka_run_group_tests_name("monitor_child", tests, NULL, NULL);
 }

@@ -31,7 +31,7 @@ static int listener(bool v6, uint16_t *ret_port)
 	return fd;
 }
 
-static void test_tcp(void **state)
+TEST(tcp, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	uint16_t p4, p6, closed;
@@ -137,7 +137,7 @@ static const struct http_story http_stories[] = {
 };
 #define HTTP_STORIES (sizeof http_stories / sizeof *http_stories)
 
-static void test_http(void **state)
+TEST(http, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	struct server servers[HTTP_STORIES];
@@ -173,7 +173,7 @@ static void test_http(void **state)
 }
 
 /* A header without end is not read without end. */
-static void test_http_endless_header(void **state)
+TEST(http_endless_header, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	static char answer[100000], url[64];
@@ -193,15 +193,4 @@ static void test_http_endless_header(void **state)
 	w->read = 0;
 	expect_error(w, 1, "its url must have the form http://ADDRESS:PORT/PATH");
 	stop_server(&server);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		MONITOR_TEST(test_tcp),
-		MONITOR_TEST(test_http),
-		MONITOR_TEST(test_http_endless_header),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

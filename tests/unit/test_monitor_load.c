@@ -148,7 +148,7 @@ static void print_monitors(struct monitor_world *w)
 	assert_true(sum.failures == 0);
 }
 
-static void test_load(void **state)
+TEST(load, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	sd_event_source *accepts = NULL;
@@ -185,14 +185,4 @@ static void test_load(void **state)
 	sd_event_source_disable_unref(beats.timer);
 	sd_event_source_disable_unref(accepts);
 	(void)close(fd);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_load, monitor_world_setup,
-						monitor_world_teardown),
-	};
-
-	return cmocka_run_group_tests_name("monitor_load", tests, NULL, NULL);
 }

@@ -40,7 +40,7 @@ static void write_pid(const struct monitor_world *w, const char *name, pid_t pid
 	write_file(w, name, text);
 }
 
-static void test_pid(void **state)
+TEST(pid, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	pid_t first = sleeper("hf-first"), second = sleeper("hf-second");
@@ -68,7 +68,7 @@ static void test_pid(void **state)
 	assert_int_equal(await_verdict(w, 0)->status, MONITOR_ERROR);
 }
 
-static void test_pid_files(void **state)
+TEST(pid_files, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	static const struct {
@@ -122,7 +122,7 @@ static pid_t sleeper_with_number(pid_t pid)
 	return -1;
 }
 
-static void test_pid_that_was_used_again(void **state)
+TEST(pid_that_was_used_again, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	pid_t first = sleeper("hf-first"), other = -1;
@@ -155,7 +155,7 @@ static void test_pid_that_was_used_again(void **state)
 	end_process(other);
 }
 
-static void test_pid_file_below_run(void **state)
+TEST(pid_file_below_run, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	char path[64];
@@ -177,7 +177,7 @@ static void test_pid_file_below_run(void **state)
 	assert_int_equal(unlink(path), 0);
 }
 
-static void test_process_names(void **state)
+TEST(process_names, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	char name[16], absent[32];
@@ -212,7 +212,7 @@ static void test_process_names(void **state)
 	assert_int_equal(waitpid(a, NULL, 0), a);
 }
 
-static void test_process_paths(void **state)
+TEST(process_paths, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	static char program[256], linked[256];
@@ -249,7 +249,7 @@ static void test_process_paths(void **state)
 
 /* ---- user space, disks ---- */
 
-static void test_user_space(void **state)
+TEST(user_space, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	static char away[128];
@@ -267,7 +267,7 @@ static void test_user_space(void **state)
 	assert_false(file_exists(w, "m0.check"));
 }
 
-static void test_watchdog_is_refused(void **state)
+TEST(watchdog_is_refused, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	struct monitor_config *m = add_monitor(w, MONITOR_USERSPACE);
@@ -286,7 +286,7 @@ static void test_watchdog_is_refused(void **state)
 	expect_error(w, 2, "a timeout of 5 s is too short for the watchdog: at least 6 s");
 }
 
-static void test_disk(void **state)
+TEST(disk, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	struct monitor_config *m;
@@ -335,21 +335,4 @@ static void test_disk(void **state)
 	for (int i = 0; i < 200 && file_exists(w, ".holdfast-m4.check"); i++)
 		run_world(w, 50000); /* it may be writing right now */
 	assert_false(file_exists(w, ".holdfast-m4.check"));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		MONITOR_TEST(test_pid),
-		MONITOR_TEST(test_pid_files),
-		MONITOR_TEST(test_pid_that_was_used_again),
-		MONITOR_TEST(test_pid_file_below_run),
-		MONITOR_TEST(test_process_names),
-		MONITOR_TEST(test_process_paths),
-		MONITOR_TEST(test_user_space),
-		MONITOR_TEST(test_watchdog_is_refused),
-		MONITOR_TEST(test_disk),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

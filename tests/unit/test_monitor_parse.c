@@ -1,19 +1,18 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What monitors read from others. */
 #include "monitor/parse.h"
+#include "tests/unit/test.h"
 #include "util/echo.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-#include <cmocka.h>
 
 /* ---- URLs ---- */
 
-static void test_urls(void **state)
+TEST(urls)
 {
 	static const struct {
 		const char *text, *host, *port, *path; /* host NULL: refused */
@@ -45,7 +44,6 @@ static void test_urls(void **state)
 	char longest[HTTP_PATH_MAX + 32];
 	struct http_url url;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof urls / sizeof *urls; i++) {
 		int r = http_url_parse(urls[i].text, &url);
 
@@ -81,11 +79,10 @@ static void check_reply(const char *text, int want, unsigned int status)
 	}
 }
 
-static void test_replies(void **state)
+TEST(replies)
 {
 	struct http_reply reply = {0};
 
-	(void)state;
 	check_reply("HTTP/1.1 200 OK\r\nA: b\r\n\r\nbody", 1, 200);
 	check_reply("HTTP/1.0 404\n\n", 1, 404);
 	check_reply("HTTP/1.1 599 \r\n\r\n", 1, 599);
@@ -108,13 +105,12 @@ static void test_replies(void **state)
 	assert_int_equal(http_reply_feed(&reply, "HTTP/1.1 200 OK\r\n\r\n", 19), -EBADMSG);
 }
 
-static void test_endless_replies(void **state)
+TEST(endless_replies)
 {
 	struct http_reply reply = {0};
 	char data[1000];
 	int r;
 
-	(void)state;
 	(void)memset(data, 'a', sizeof data);
 	r = http_reply_feed(&reply, "HTTP/1.1 200 OK\r\n", 17);
 	for (int i = 0; r == 0; i++) {
@@ -135,7 +131,7 @@ static void test_endless_replies(void **state)
 
 /* ---- processes ---- */
 
-static void test_pid_files(void **state)
+TEST(pid_files)
 {
 	static const struct {
 		const char *text;
@@ -157,7 +153,6 @@ static void test_pid_files(void **state)
 		{"99999999999999999999999999\n", 0},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
 		int32_t pid = -1;
 		int r = pid_file_parse(files[i].text, strlen(files[i].text), &pid);
@@ -170,7 +165,7 @@ static void test_pid_files(void **state)
 #define REST \
 	"1 42 42 0 -1 4194560 100 0 0 0 1 2 0 0 20 0 1 0 778899 12345 678 18446744073709551615\n"
 
-static void test_stat(void **state)
+TEST(stat)
 {
 	static const char *const bad[] = {
 		"",
@@ -189,7 +184,6 @@ static void test_stat(void **state)
 	struct proc_stat stat;
 	const char *text = "42 (sh) S " REST;
 
-	(void)state;
 	assert_int_equal(proc_stat_parse(text, strlen(text), &stat), 0);
 	assert_true(stat.pid == 42 && stat.state == 'S' && stat.start_ticks == 778899);
 	assert_string_equal(stat.name, "sh");
@@ -208,14 +202,13 @@ static void test_stat(void **state)
 	assert_int_equal(strlen(stat.name), sizeof stat.name - 1);
 }
 
-static void test_stat_of_this_process(void **state)
+TEST(stat_of_this_process)
 {
 	struct proc_stat stat;
 	char text[512];
 	FILE *file = fopen("/proc/self/stat", "re");
 	size_t n;
 
-	(void)state;
 	assert_non_null(file);
 	n = fread(text, 1, sizeof text, file);
 	(void)fclose(file);
@@ -241,14 +234,13 @@ static void turn_around(uint8_t packet[ECHO_SIZE], bool v6)
 	packet[3] = (uint8_t)sum;
 }
 
-static void test_echo(void **state)
+TEST(echo)
 {
 	const struct echo echo = {
 		.id = 0x1234, .sequence = 0xfedc, .cookie = 0x0123456789abcdefULL};
 	uint8_t packet[20 + 40 + ECHO_SIZE];
 	struct echo got;
 
-	(void)state;
 	for (int v6 = 0; v6 < 2; v6++) {
 		echo_build(&echo, v6, packet);
 		assert_int_equal(echo_parse(packet, ECHO_SIZE, v6, false, &got), -EBADMSG);
@@ -268,13 +260,12 @@ static void test_echo(void **state)
 	assert_int_equal(echo_parse(packet, ECHO_SIZE, false, false, &got), -EBADMSG);
 }
 
-static void test_echo_behind_ip_headers(void **state)
+TEST(echo_behind_ip_headers)
 {
 	const struct echo echo = {.id = 1, .sequence = 2, .cookie = 3};
 	uint8_t packet[60 + ECHO_SIZE] = {0};
 	struct echo got;
 
-	(void)state;
 	for (size_t words = 0; words < 16; words++) {
 		size_t header = words * 4;
 
@@ -295,14 +286,13 @@ static void test_echo_behind_ip_headers(void **state)
 
 /* ---- lines ---- */
 
-static void test_lines(void **state)
+TEST(lines)
 {
 	static const char text[] = "first\n\n  \nsecond \r\nlast";
 	struct lines lines = {0};
 	unsigned int n = 0;
 	bool line;
 
-	(void)state;
 	/* in pieces of every size */
 	for (size_t piece = 1; piece < sizeof text; piece++) {
 		lines = (struct lines){0};
@@ -321,13 +311,12 @@ static void test_lines(void **state)
 	}
 }
 
-static void test_long_lines(void **state)
+TEST(long_lines)
 {
 	struct lines lines = {0};
 	char data[1000];
 	bool line = false;
 
-	(void)state;
 	(void)memset(data, 'x', sizeof data);
 	data[0] = '\0';
 	for (int i = 0; i < 100; i++)
@@ -337,22 +326,4 @@ static void test_long_lines(void **state)
 	assert_true(line);
 	assert_int_equal(strlen(lines.last), LINE_MAX_BYTES - 1);
 	assert_int_equal(lines.last[0], '?');
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_urls),
-		cmocka_unit_test(test_replies),
-		cmocka_unit_test(test_endless_replies),
-		cmocka_unit_test(test_pid_files),
-		cmocka_unit_test(test_stat),
-		cmocka_unit_test(test_stat_of_this_process),
-		cmocka_unit_test(test_echo),
-		cmocka_unit_test(test_echo_behind_ip_headers),
-		cmocka_unit_test(test_lines),
-		cmocka_unit_test(test_long_lines),
-	};
-
-	return cmocka_run_group_tests_name("monitor_parse", tests, NULL, NULL);
 }

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* When monitors check and what their checks mean, on a virtual clock. */
 #include "monitor/plan.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <cmocka.h>
 
 #define MS USEC_PER_MSEC
 #define S  USEC_PER_SEC
@@ -111,9 +110,8 @@ static void check_story(const struct monitor_plan_config *config, const char *ch
 			 expected);
 }
 
-static void test_verdicts(void **state)
+TEST(verdicts)
 {
-	(void)state;
 	for (size_t i = 0; i < sizeof stories / sizeof *stories; i++) {
 		const struct story *s = &stories[i];
 		const struct monitor_plan_config config = {
@@ -126,24 +124,22 @@ static void test_verdicts(void **state)
 }
 
 /* An error ends after so many good checks in a row; a mere caution with the first one. */
-static void test_rise(void **state)
+TEST(rise)
 {
 	const struct monitor_plan_config config = {
 		.rise = 3, .retry_on_timeout = true, .recover_on_timeout = true};
 	struct monitor_plan_config patient = config;
 
-	(void)state;
 	patient.retries = 1;
 	check_story(&config, "gfggfgggf", "ne--e--ne");
 	check_story(&patient, "gfgffggg", "ncnce--n");
 }
 
 /* Also if it was stopped in between, since its target was moved away. */
-static void test_rise_after_a_stop(void **state)
+TEST(rise_after_a_stop)
 {
 	struct monitor_plan plan = plan_of((struct monitor_plan_config){.rise = 2});
 
-	(void)state;
 	monitor_plan_run(&plan, true, start);
 	(void)monitor_plan_begin(&plan, plan.due);
 	assert_true(monitor_plan_end(&plan, MONITOR_FAILED, start));
@@ -156,12 +152,11 @@ static void test_rise_after_a_stop(void **state)
 	assert_int_equal(plan.status, MONITOR_NORMAL);
 }
 
-static void test_run_begins_anew(void **state)
+TEST(run_begins_anew)
 {
 	struct monitor_plan plan =
 		plan_of((struct monitor_plan_config){.retries = 1, .retry_on_timeout = true});
 
-	(void)state;
 	monitor_plan_run(&plan, true, start);
 	(void)monitor_plan_begin(&plan, plan.due);
 	assert_true(monitor_plan_end(&plan, MONITOR_FAILED, start));
@@ -182,11 +177,10 @@ static void test_run_begins_anew(void **state)
 
 /* ---- schedule ---- */
 
-static void test_interval_is_from_start_to_start(void **state)
+TEST(interval_is_from_start_to_start)
 {
 	struct monitor_plan plan = plan_of((struct monitor_plan_config){0});
 
-	(void)state;
 	monitor_plan_run(&plan, true, start);
 	assert_true(monitor_plan_deadline(&plan).us == start.us);
 	assert_true(monitor_plan_begin(&plan, start) == 0);
@@ -200,12 +194,11 @@ static void test_interval_is_from_start_to_start(void **state)
 	assert_true(monitor_plan_deadline(&plan).us == after(20 * S).us);
 }
 
-static void test_long_check_is_followed_at_once_and_not_made_up(void **state)
+TEST(long_check_is_followed_at_once_and_not_made_up)
 {
 	struct monitor_plan plan =
 		plan_of((struct monitor_plan_config){.interval_us = S, .timeout_us = 60 * S});
 
-	(void)state;
 	monitor_plan_run(&plan, true, start);
 	(void)monitor_plan_begin(&plan, start);
 	(void)monitor_plan_end(&plan, MONITOR_GOOD, after(7 * S + 300 * MS));
@@ -224,11 +217,10 @@ static bool check_now(struct monitor_plan *plan, enum monitor_outcome outcome)
 }
 
 /* A service that listens a while after its start is looked for every second. */
-static void test_failures_of_the_first_wait_do_not_count(void **state)
+TEST(failures_of_the_first_wait_do_not_count)
 {
 	struct monitor_plan plan = plan_of((struct monitor_plan_config){.first_wait_us = 3 * S});
 
-	(void)state;
 	monitor_plan_run(&plan, true, start);
 	assert_false(check_now(&plan, MONITOR_FAILED));
 	assert_false(check_now(&plan, MONITOR_TIMED_OUT));
@@ -248,20 +240,18 @@ static void test_failures_of_the_first_wait_do_not_count(void **state)
 	assert_int_equal(plan.status, MONITOR_ERROR);
 }
 
-static void test_first_wait_can_be_left_out(void **state)
+TEST(first_wait_can_be_left_out)
 {
 	struct monitor_plan plan = plan_of((struct monitor_plan_config){.first_wait_us = 60 * S});
 
-	(void)state;
 	monitor_plan_run(&plan, false, start);
 	assert_true(check_now(&plan, MONITOR_FAILED));
 }
 
-static void test_ratio_stretches_the_time_limit_only(void **state)
+TEST(ratio_stretches_the_time_limit_only)
 {
 	struct monitor_plan plan = plan_of((struct monitor_plan_config){.interval_us = 10 * S});
 
-	(void)state;
 	monitor_plan_ratio(&plan, 7);
 	assert_true(monitor_plan_limit_us(&plan) == 35 * S);
 	monitor_plan_run(&plan, true, start);
@@ -279,11 +269,10 @@ static void test_ratio_stretches_the_time_limit_only(void **state)
 	assert_true(monitor_plan_limit_us(&plan) == UINT64_MAX);
 }
 
-static void test_hurry(void **state)
+TEST(hurry)
 {
 	struct monitor_plan plan = plan_of((struct monitor_plan_config){.place = 1});
 
-	(void)state;
 	monitor_plan_hurry(&plan, start); /* stopped */
 	assert_true(monitor_plan_deadline(&plan).us == UINT64_MAX);
 	monitor_plan_run(&plan, true, after(2500 * MS));
@@ -303,11 +292,10 @@ static void test_hurry(void **state)
 }
 
 /* 512 monitors that begin at once: in each hundredth of the second about five of them start. */
-static void test_starts_are_spread(void **state)
+TEST(starts_are_spread)
 {
 	static const unsigned int counts[] = {2, 16, 100, 512};
 
-	(void)state;
 	for (size_t c = 0; c < sizeof counts / sizeof *counts; c++) {
 		unsigned int slots = counts[c] < 100 ? counts[c] : 100;
 		unsigned int in[100] = {0}, most = 0;
@@ -329,9 +317,8 @@ static void test_starts_are_spread(void **state)
 	}
 }
 
-static void test_spread_is_a_second_at_most(void **state)
+TEST(spread_is_a_second_at_most)
 {
-	(void)state;
 	for (unsigned int i = 0; i < MONITORS_MAX; i++) {
 		struct monitor_plan plan = plan_of((struct monitor_plan_config){
 			.interval_us = 3600 * S, .place = (uint16_t)i});
@@ -351,14 +338,13 @@ static int by_size(const void *a, const void *b)
 }
 
 /* The histogram's p99 against the exact one, over durations from microseconds to an hour. */
-static void test_p99(void **state)
+TEST(p99)
 {
 	static uint64_t all[5000];
 	static struct monitor_durations d;
 	struct monitor_stats stats;
 	uint64_t seed = 1, exact, sum = 0;
 
-	(void)state;
 	memset(&d, 0, sizeof d);
 	for (size_t i = 0; i < 5000; i++) {
 		seed = seed * 6364136223846793005ULL + 1442695040888963407ULL;
@@ -376,12 +362,11 @@ static void test_p99(void **state)
 	assert_true(stats.checks == 5000 && stats.failures == 500 && stats.timeouts == 500);
 }
 
-static void test_figures_of_few(void **state)
+TEST(figures_of_few)
 {
 	static struct monitor_durations d;
 	struct monitor_stats stats;
 
-	(void)state;
 	memset(&d, 0, sizeof d);
 	monitor_stats_get(&d, &stats);
 	assert_true(stats.checks == 0 && stats.p99_us == 0 && stats.mean_us == 0);
@@ -395,12 +380,11 @@ static void test_figures_of_few(void **state)
 }
 
 /* It forgets: what was slow once does not count for ever. */
-static void test_p99_is_of_late(void **state)
+TEST(p99_is_of_late)
 {
 	static struct monitor_durations d;
 	struct monitor_stats stats;
 
-	(void)state;
 	memset(&d, 0, sizeof d);
 	for (int i = 0; i < 5000; i++)
 		monitor_stats_add(&d, MONITOR_GOOD, 1000000);
@@ -411,12 +395,11 @@ static void test_p99_is_of_late(void **state)
 	assert_true(stats.max_us == 1000000);
 }
 
-static void test_lateness(void **state)
+TEST(lateness)
 {
 	static struct monitor_durations d;
 	struct monitor_stats stats;
 
-	(void)state;
 	memset(&d, 0, sizeof d);
 	monitor_stats_late(&d, 40 * MS, 100 * MS);
 	monitor_stats_late(&d, 90 * MS, S);
@@ -425,28 +408,4 @@ static void test_lateness(void **state)
 	monitor_stats_late(&d, 110 * MS, S);
 	monitor_stats_get(&d, &stats);
 	assert_true(stats.late == 2 && stats.late_max_us == 110 * MS);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_verdicts),
-		cmocka_unit_test(test_rise),
-		cmocka_unit_test(test_rise_after_a_stop),
-		cmocka_unit_test(test_run_begins_anew),
-		cmocka_unit_test(test_interval_is_from_start_to_start),
-		cmocka_unit_test(test_long_check_is_followed_at_once_and_not_made_up),
-		cmocka_unit_test(test_failures_of_the_first_wait_do_not_count),
-		cmocka_unit_test(test_first_wait_can_be_left_out),
-		cmocka_unit_test(test_ratio_stretches_the_time_limit_only),
-		cmocka_unit_test(test_hurry),
-		cmocka_unit_test(test_starts_are_spread),
-		cmocka_unit_test(test_spread_is_a_second_at_most),
-		cmocka_unit_test(test_p99),
-		cmocka_unit_test(test_figures_of_few),
-		cmocka_unit_test(test_p99_is_of_late),
-		cmocka_unit_test(test_lateness),
-	};
-
-	return cmocka_run_group_tests_name("monitor_plan", tests, NULL, NULL);
 }

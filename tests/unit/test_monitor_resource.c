@@ -86,7 +86,7 @@ static void remove_file(const struct monitor_world *w, const char *name)
 /* ---- stories ---- */
 
 /* Its own word counts at once, with its reason; after the next start it is asked anew. */
-static void test_it_says_that_it_is_gone(void **state)
+TEST(it_says_that_it_is_gone, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = toy_world(state);
 	struct monitor_stats stats;
@@ -105,7 +105,7 @@ static void test_it_says_that_it_is_gone(void **state)
 }
 
 /* A deeper look that was never good is left out; one that was good counts. */
-static void test_depths(void **state)
+TEST(depths, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = toy_world(state);
 
@@ -124,7 +124,7 @@ static void test_depths(void **state)
 }
 
 /* One that hangs is ended, and counts the second time. */
-static void test_it_hangs(void **state)
+TEST(it_hangs, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = toy_world(state);
 
@@ -136,7 +136,7 @@ static void test_it_hangs(void **state)
 }
 
 /* Who does not know leaves all as it is, and says so once. */
-static void test_nobody_knows(void **state)
+TEST(nobody_knows, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = toy_world(state);
 
@@ -171,7 +171,7 @@ static void kill_children(pid_t pid)
 }
 
 /* Nor is it gone because this node can create no process to ask. */
-static void test_nobody_can_ask(void **state)
+TEST(nobody_can_ask, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = toy_world(state);
 	struct rlimit before, few;
@@ -188,17 +188,4 @@ static void test_nobody_can_ask(void **state)
 	assert_int_equal(w->read, w->n);
 	assert_int_equal(prlimit(pid, RLIMIT_NOFILE, &before, NULL), 0);
 	expect_good(w, CHECK);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		MONITOR_TEST(test_it_says_that_it_is_gone),
-		MONITOR_TEST(test_depths),
-		MONITOR_TEST(test_it_hangs),
-		MONITOR_TEST(test_nobody_knows),
-		MONITOR_TEST(test_nobody_can_ask),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,7 +2,7 @@
 /* Monitors that run a script. */
 #include "monitor_world.h"
 
-static void test_script_good(void **state)
+TEST(script_good, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	struct monitor_stats stats;
@@ -18,7 +18,7 @@ static void test_script_good(void **state)
 	assert_true(stats.p99_us <= stats.max_us && stats.p99_us >= stats.min_us);
 }
 
-static void test_script_failures_name_the_cause(void **state)
+TEST(script_failures_name_the_cause, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	static char *missing[] = {(char *)(uintptr_t) "/nonexistent/program", NULL};
@@ -45,7 +45,7 @@ static void test_script_failures_name_the_cause(void **state)
 }
 
 /* The whole process group goes, also what ignores SIGTERM; the next check waits for that. */
-static void test_script_that_hangs(void **state)
+TEST(script_that_hangs, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	char command[256];
@@ -75,7 +75,7 @@ static void test_script_that_hangs(void **state)
 }
 
 /* It may clean up when it is ended. */
-static void test_script_is_asked_first(void **state)
+TEST(script_is_asked_first, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 
@@ -89,7 +89,7 @@ static void test_script_is_asked_first(void **state)
 	}
 }
 
-static void test_script_that_floods(void **state)
+TEST(script_that_floods, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	struct monitor_stats stats;
@@ -107,7 +107,7 @@ static void test_script_that_floods(void **state)
 }
 
 /* What it leaves behind does not live on, and does not hold up the check. */
-static void test_script_background_child_ends_with_it(void **state)
+TEST(script_background_child_ends_with_it, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 	char command[256];
@@ -123,7 +123,7 @@ static void test_script_background_child_ends_with_it(void **state)
 	}
 }
 
-static void test_script_user_and_environment(void **state)
+TEST(script_user_and_environment, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
 
@@ -135,19 +135,4 @@ static void test_script_user_and_environment(void **state)
 		skip();
 	run_all(w);
 	expect_good(w, 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		MONITOR_TEST(test_script_good),
-		MONITOR_TEST(test_script_failures_name_the_cause),
-		MONITOR_TEST(test_script_that_hangs),
-		MONITOR_TEST(test_script_is_asked_first),
-		MONITOR_TEST(test_script_that_floods),
-		MONITOR_TEST(test_script_background_child_ends_with_it),
-		MONITOR_TEST(test_script_user_and_environment),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -119,7 +119,7 @@ static int teardown(void **state)
 	return monitor_world_teardown(state);
 }
 
-static void test_states(void **state)
+TEST(states, setup, teardown)
 {
 	struct monitor_world *w = *state;
 
@@ -138,7 +138,7 @@ static void test_states(void **state)
 	(void)await_status(w, 0, MONITOR_NORMAL);
 }
 
-static void test_refusal_is_said(void **state)
+TEST(refusal_is_said, setup, teardown)
 {
 	struct monitor_world *w = *state;
 
@@ -147,7 +147,7 @@ static void test_refusal_is_said(void **state)
 	expect_error(w, 0, "pg@14.service: not for you");
 }
 
-static void test_systemd_that_hangs(void **state)
+TEST(systemd_that_hangs, setup, teardown)
 {
 	struct monitor_world *w = *state;
 	const struct said *s;
@@ -164,7 +164,7 @@ static void test_systemd_that_hangs(void **state)
 }
 
 /* A bus that takes the connection and then says nothing: another one is opened. */
-static void test_bus_that_does_not_greet(void **state)
+TEST(bus_that_does_not_greet, setup, teardown)
 {
 	struct monitor_world *w = *state;
 
@@ -177,7 +177,7 @@ static void test_bus_that_does_not_greet(void **state)
 	assert_true(manager.connections >= 2);
 }
 
-static void test_bus_is_restarted(void **state)
+TEST(bus_is_restarted, setup, teardown)
 {
 	struct monitor_world *w = *state;
 	const struct said *s;
@@ -196,7 +196,7 @@ static void test_bus_is_restarted(void **state)
 	(void)await_status(w, 0, MONITOR_NORMAL);
 }
 
-static void test_no_bus(void **state)
+TEST(no_bus, setup, teardown)
 {
 	struct monitor_world *w = *state;
 	char path[128];
@@ -206,20 +206,4 @@ static void test_no_bus(void **state)
 	assert_int_equal(unlink(path), 0);
 	run_all(w);
 	expect_error(w, 0, "pg@14.service: no connection to systemd: no such file or directory");
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(test_states),
-		TEST(test_refusal_is_said),
-		TEST(test_systemd_that_hangs),
-		TEST(test_bus_that_does_not_greet),
-		TEST(test_bus_is_restarted),
-		TEST(test_no_bus),
-	};
-
-	return cmocka_run_group_tests_name("monitor_unit", tests, NULL, NULL);
 }

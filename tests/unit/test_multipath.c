@@ -7,14 +7,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "scsi_target.h"
+#include "tests/unit/test.h"
 
 #define PATHS 2 /* hosts 0 and 1 are ours, the next one is another node */
 #define OTHER 2
@@ -116,9 +114,8 @@ static void assert_ours(void)
 	assert_in_range(target.holder, 0, PATHS - 1);
 }
 
-static void test_taken(void **state)
+TEST(taken, setup)
 {
-	(void)state;
 	assert_int_equal(reserve_take(&disk, &node, why), RESERVE_DONE);
 	assert_ours();
 	assert_int_equal(tool.calls, 2);
@@ -127,26 +124,23 @@ static void test_taken(void **state)
 }
 
 /* It would refuse what is written through it, which is an error of the disk to the file system. */
-static void test_path_that_comes_meanwhile(void **state)
+TEST(path_that_comes_meanwhile, setup)
 {
-	(void)state;
 	tool.seen = 1;
 	assert_int_equal(reserve_take(&disk, &node, why), RESERVE_DONE);
 	assert_ours();
 }
 
 /* multipathd has not noticed it yet, and mpathpersist chooses it. */
-static void test_path_that_comes_back(void **state)
+TEST(path_that_comes_back, setup)
 {
-	(void)state;
 	tool.back = 2;
 	assert_int_equal(reserve_take(&disk, &node, why), RESERVE_DONE);
 	assert_ours();
 }
 
-static void test_multipathd_restarts(void **state)
+TEST(multipathd_restarts, setup)
 {
-	(void)state;
 	tool.refusals = 5;
 	assert_int_equal(reserve_take(&disk, &node, why), RESERVE_DONE);
 	assert_ours();
@@ -158,14 +152,13 @@ static void test_multipathd_restarts(void **state)
 }
 
 /* A power cut leaves zeros where keys were written last. */
-static void test_damaged_keys(void **state)
+TEST(damaged_keys, setup)
 {
 	static const char damaged[] = "# Format:\n0x01 a\n\0\0\0\0\0\0\n0x02 b\n\0";
 	static const char mended[] = "# Format:\n0x01 a\n\n\n\n\n\n\n\n0x02 b\n\n";
 	char path[] = "/tmp/test_multipath.XXXXXX", text[sizeof damaged] = "";
 	int fd = mkstemp(path);
 
-	(void)state;
 	assert_int_equal(write(fd, damaged, sizeof damaged - 1), sizeof damaged - 1);
 	assert_int_equal(multipath_mend_keys(path), 1);
 	assert_int_equal(pread(fd, text, sizeof text, 0), sizeof damaged - 1);
@@ -174,19 +167,4 @@ static void test_damaged_keys(void **state)
 	(void)unlink(path);
 	(void)close(fd);
 	assert_int_equal(multipath_mend_keys(path), -ENOENT);
-}
-
-#define TEST(name) cmocka_unit_test_setup(test_##name, setup)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(taken),
-		TEST(path_that_comes_meanwhile),
-		TEST(path_that_comes_back),
-		TEST(multipathd_restarts),
-		TEST(damaged_keys),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

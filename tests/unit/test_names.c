@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Events keep the names of what they speak of, whatever the configuration says later. */
 #include "report/names.h"
+#include "tests/unit/test.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -60,13 +57,12 @@ static const struct event members = {.id = EVENT_VIEW_INSTALLED,
 				     .arg = {0xffffffff, 0x3}};
 
 /* All that a message can name, and lists as far as there is room. */
-static void test_kept(void **state)
+TEST(kept)
 {
 	struct event_record record = keep(&restart, 0);
 	struct event_names names = names_kept(&record);
 	char text[512];
 
-	(void)state;
 	assert_int_equal(event_monitor_arg(&restart), 0);
 	assert_int_equal(event_monitor_arg(&members), -1);
 	check_message(&record,
@@ -87,11 +83,10 @@ static void test_kept(void **state)
 }
 
 /* From the disk or another node may come anything. */
-static void test_nonsense(void **state)
+TEST(nonsense)
 {
 	struct event_record record = keep(&restart, 0);
 
-	(void)state;
 	for (int byte = 0; byte < 256; byte++) {
 		for (size_t end = 0; end <= sizeof record.names; end++) {
 			const struct event_names names = names_kept(&record);
@@ -115,11 +110,10 @@ static uint16_t find(void *userdata, enum names_kind kind, const char *name, uin
 	return kind == NAMED_MONITOR ? UINT16_MAX : 1000 - index;
 }
 
-static void test_translated(void **state)
+TEST(translated)
 {
 	struct event_record record = keep(&restart, 0);
 
-	(void)state;
 	names_translate(&record, find, NULL);
 	assert_int_equal(record.event.group, 1000 - (GROUPS_MAX - 1));
 	assert_int_equal(record.event.resource, 1000 - (RESOURCES_MAX - 1));
@@ -130,15 +124,4 @@ static void test_translated(void **state)
 	names_translate(&record, find, NULL);
 	assert_int_equal(record.event.group, UINT16_MAX);
 	assert_int_equal(record.event.arg[0], 0xffffffff);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_kept),
-		cmocka_unit_test(test_nonsense),
-		cmocka_unit_test(test_translated),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,14 +2,13 @@
 /* The socket filters, run by the real kernel on datagrams through a pair of local sockets. */
 #include "net/filter.h"
 #include "net/packet.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/socket.h>
-#include <cmocka.h>
 
 static const uint8_t mac[NET_MAC_SIZE] = {0x02, 0x11, 0x22, 0x33, 0x44, 0x55};
 
@@ -98,11 +97,10 @@ static void fill(uint32_t *tails)
 		tails[i] = 0xc0a80000 + i * 7 + 1;
 }
 
-static void test_arp(void **state)
+TEST(arp)
 {
 	uint32_t tails[NET_FIPS_MAX];
 
-	(void)state;
 	fill(tails);
 	for (size_t c = 0; c < sizeof(counts) / sizeof(counts[0]); c++) {
 		struct lane lane = lane_open(AF_INET, tails, counts[c]);
@@ -120,14 +118,13 @@ static void test_arp(void **state)
 }
 
 /* A client that asks for our address: the kernel answers, nobody need wake up. */
-static void test_arp_ordinary(void **state)
+TEST(arp_ordinary)
 {
 	const uint32_t tail = 0x0a000063;
 	struct lane lane = lane_open(AF_INET, &tail, 1);
 	struct net_ip client = ip4(0x0a000001);
 	uint8_t packet[PACKET_ARP_SIZE];
 
-	(void)state;
 	packet_build_arp(packet, PACKET_ARP_ANNOUNCE_REQUEST, &client, mac);
 	memcpy(packet + 24, ip4(tail).bytes, 4);
 	assert_false(passes(lane, packet, sizeof(packet)));
@@ -135,11 +132,10 @@ static void test_arp_ordinary(void **state)
 	lane_close(lane);
 }
 
-static void test_nd(void **state)
+TEST(nd)
 {
 	uint32_t tails[NET_FIPS_MAX];
 
-	(void)state;
 	fill(tails);
 	for (size_t c = 0; c < sizeof(counts) / sizeof(counts[0]); c++) {
 		struct lane lane = lane_open(AF_INET6, tails, counts[c]);
@@ -153,14 +149,13 @@ static void test_nd(void **state)
 	}
 }
 
-static void test_nd_ordinary(void **state)
+TEST(nd_ordinary)
 {
 	const uint32_t tail = 0x00000099;
 	struct lane lane = lane_open(AF_INET6, &tail, 1);
 	struct net_ip ip = ip6(tail);
 	uint8_t packet[PACKET_ND_SIZE];
 
-	(void)state;
 	packet_build_advertisement(packet, &ip, mac, false);
 	packet[6] = 6; /* TCP */
 	assert_false(passes(lane, packet, sizeof(packet)));
@@ -180,23 +175,11 @@ static void test_nd_ordinary(void **state)
 	lane_close(lane);
 }
 
-static void test_none(void **state)
+TEST(none)
 {
 	struct lane lane = lane_open(AF_INET, NULL, 0);
 
-	(void)state;
 	assert_false(passes_arp(lane, PACKET_ARP_PROBE, 0));
 	assert_false(passes_arp(lane, PACKET_ARP_ANNOUNCE_REPLY, 1));
 	lane_close(lane);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_arp),  cmocka_unit_test(test_arp_ordinary),
-		cmocka_unit_test(test_nd),   cmocka_unit_test(test_nd_ordinary),
-		cmocka_unit_test(test_none),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "net/packet.h"
+#include "tests/unit/test.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 static const uint8_t mac[NET_MAC_SIZE] = {0x02, 0x11, 0x22, 0x33, 0x44, 0x55};
 
@@ -20,7 +16,7 @@ static struct net_ip ip_of(const char *text)
 	return net_ip_from(family, bytes);
 }
 
-static void test_arp_bytes(void **state)
+TEST(arp_bytes)
 {
 	static const struct {
 		enum packet_arp_form form;
@@ -41,20 +37,18 @@ static void test_arp_bytes(void **state)
 	struct net_ip ip = ip_of("10.1.2.3");
 	uint8_t got[PACKET_ARP_SIZE];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		packet_build_arp(got, cases[i].form, &ip, mac);
 		assert_memory_equal(got, cases[i].bytes, sizeof(got));
 	}
 }
 
-static void test_arp_parse(void **state)
+TEST(arp_parse)
 {
 	struct net_ip ip = ip_of("10.1.2.3");
 	uint8_t packet[PACKET_ARP_SIZE + 18];
 	struct packet_claim claim;
 
-	(void)state;
 	memset(packet, 0, sizeof(packet));
 	for (int form = PACKET_ARP_PROBE; form <= PACKET_ARP_ANNOUNCE_REPLY; form++) {
 		packet_build_arp(packet, (enum packet_arp_form)form, &ip, mac);
@@ -72,7 +66,7 @@ static void test_arp_parse(void **state)
 	}
 }
 
-static void test_arp_refused(void **state)
+TEST(arp_refused)
 {
 	static const struct {
 		size_t at;
@@ -92,7 +86,6 @@ static void test_arp_refused(void **state)
 	uint8_t packet[PACKET_ARP_SIZE];
 	struct packet_claim claim;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		packet_build_arp(packet, PACKET_ARP_ANNOUNCE_REQUEST, &ip, mac);
 		packet[cases[i].at] = cases[i].value;
@@ -106,7 +99,7 @@ static void test_arp_refused(void **state)
 	assert_int_equal(packet_parse_arp(packet, sizeof(packet), &claim), -EBADMSG);
 }
 
-static void test_advertisement_bytes(void **state)
+TEST(advertisement_bytes)
 {
 	/* clang-format off */
 	static const uint8_t want[PACKET_ND_SIZE] = {
@@ -122,7 +115,6 @@ static void test_advertisement_bytes(void **state)
 	struct packet_claim claim;
 	uint8_t got[PACKET_ND_SIZE];
 
-	(void)state;
 	packet_build_advertisement(got, &ip, mac, false);
 	assert_memory_equal(got, want, sizeof(got));
 	packet_build_advertisement(got, &ip, mac, true);
@@ -134,7 +126,7 @@ static void test_advertisement_bytes(void **state)
 	assert_memory_equal(claim.mac, mac, NET_MAC_SIZE);
 }
 
-static void test_solicitation(void **state)
+TEST(solicitation)
 {
 	struct net_ip ip = ip_of("fd00::12:3456"), source = ip_of("fe80::1");
 	struct net_ip group = ip_of("ff02::1:ff12:3456");
@@ -143,7 +135,6 @@ static void test_solicitation(void **state)
 	struct packet_claim claim;
 	size_t size;
 
-	(void)state;
 	size = packet_build_solicitation(got, &ip, NULL, mac);
 	assert_int_equal(size, 64);
 	assert_memory_equal(got + 24, group.bytes, 16);
@@ -160,13 +151,12 @@ static void test_solicitation(void **state)
 	assert_memory_equal(got_mac, group_mac, NET_MAC_SIZE);
 }
 
-static void test_nd_broken(void **state)
+TEST(nd_broken)
 {
 	struct net_ip ip = ip_of("fd00::99");
 	struct packet_claim claim;
 	uint8_t packet[PACKET_ND_SIZE];
 
-	(void)state;
 	packet_build_advertisement(packet, &ip, mac, false);
 	for (size_t size = 0; size < sizeof(packet); size++)
 		assert_int_equal(packet_parse_nd(packet, size, &claim), -EBADMSG);
@@ -186,7 +176,7 @@ static void test_nd_broken(void **state)
 
 /* Every case makes one byte larger and one smaller by the same, both at even or both at odd
  * places, so that the checksum stays right and only the rule is left to refuse it. */
-static void test_nd_refused_by_rule(void **state)
+TEST(nd_refused_by_rule)
 {
 	static const struct {
 		const char *why;
@@ -207,7 +197,6 @@ static void test_nd_refused_by_rule(void **state)
 	struct packet_claim claim;
 	uint8_t packet[PACKET_ND_SIZE];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		int r;
 
@@ -224,7 +213,7 @@ static void test_nd_refused_by_rule(void **state)
 	assert_int_equal(packet_parse_nd(packet, sizeof(packet), &claim), -EBADMSG);
 }
 
-static void test_ip(void **state)
+TEST(ip)
 {
 	static const struct {
 		const char *a, *b;
@@ -258,7 +247,6 @@ static void test_ip(void **state)
 	};
 	char text[NET_IP_STRLEN], mac_text[NET_MAC_STRLEN];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof(subnets) / sizeof(subnets[0]); i++) {
 		struct net_ip a = ip_of(subnets[i].a), b = ip_of(subnets[i].b);
 
@@ -272,20 +260,4 @@ static void test_ip(void **state)
 	}
 	assert_int_equal(net_ip_tail(&(struct net_ip){AF_INET, {10, 1, 2, 3}}), 0x0a010203);
 	assert_string_equal(net_mac_format(mac_text, mac), "02:11:22:33:44:55");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_arp_bytes),
-		cmocka_unit_test(test_arp_parse),
-		cmocka_unit_test(test_arp_refused),
-		cmocka_unit_test(test_advertisement_bytes),
-		cmocka_unit_test(test_solicitation),
-		cmocka_unit_test(test_nd_broken),
-		cmocka_unit_test(test_nd_refused_by_rule),
-		cmocka_unit_test(test_ip),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Routes and rules as texts. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "include/net.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <string.h>
@@ -25,7 +22,7 @@ static void check_text(const struct text *t, bool rule)
 	assert_string_equal(net_route_format(buf, &r), t->back ? t->back : t->text);
 }
 
-static void test_read_and_written(void **state)
+TEST(read_and_written)
 {
 	static const struct text routes[] = {
 		{AF_INET, "default via 10.0.0.1", NULL},
@@ -47,14 +44,13 @@ static void test_read_and_written(void **state)
 		{0, "fwmark 16 table 7", "fwmark 0x10 table 7"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
 		check_text(&routes[i], false);
 	for (size_t i = 0; i < sizeof rules / sizeof *rules; i++)
 		check_text(&rules[i], true);
 }
 
-static void test_refused(void **state)
+TEST(refused)
 {
 	static const struct {
 		bool rule;
@@ -90,19 +86,8 @@ static void test_refused(void **state)
 	char why[NET_ROUTE_WHY];
 	struct net_route r;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
 		assert_int_equal(net_route_parse(bad[i].text, bad[i].rule, &r, why), -EINVAL);
 		assert_string_equal(why, bad[i].why);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_read_and_written),
-		cmocka_unit_test(test_refused),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "include/net.h"
 #include "net/netlink.h"
+#include "tests/unit/test.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -10,12 +11,7 @@
 #include <net/if.h>
 #include <net/if_arp.h>
 #include <netlink/msg.h>
-#include <setjmp.h>
 #include <stdio.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 #define RUNNING (IFF_UP | IFF_RUNNING | 1U << 16)
 
@@ -53,7 +49,7 @@ static void put(struct net_table *t, int link, const char *ip, uint8_t prefix)
 	assert_int_equal(table_put_address(t, &row), 1);
 }
 
-static void test_subnet(void **state)
+TEST(subnet)
 {
 	static const struct {
 		const char *ip;
@@ -70,7 +66,6 @@ static void test_subnet(void **state)
 	struct net_table t = {0};
 	struct net_address row;
 
-	(void)state;
 	for (int i = 1; i <= 3; i++)
 		put_link(&t, i, RUNNING);
 	put_link(&t, 4, IFF_UP);
@@ -103,12 +98,11 @@ static void test_subnet(void **state)
 	table_done(&t);
 }
 
-static void test_links(void **state)
+TEST(links)
 {
 	struct net_table t = {0};
 	struct net_ip ip = ip_of("10.0.0.1");
 
-	(void)state;
 	for (int i = 1; i <= 100; i++) /* past several growths */
 		put_link(&t, i, RUNNING);
 	put(&t, 1, "10.0.0.1", 24);
@@ -132,12 +126,11 @@ static void test_links(void **state)
 	assert_null(table_link(&t, 1));
 }
 
-static void test_dependents(void **state)
+TEST(dependents)
 {
 	struct net_address primary = row_of(1, "10.0.0.1", 24), other = row_of(1, "10.0.0.2", 24);
 	struct net_table t = {0};
 
-	(void)state;
 	put_link(&t, 1, RUNNING);
 	assert_int_equal(table_put_address(&t, &primary), 1);
 	assert_false(table_has_dependents(&t, &primary));
@@ -161,7 +154,7 @@ static struct nl_msg *message(int type, const void *body, size_t size)
 	return msg;
 }
 
-static void test_parse_address(void **state)
+TEST(parse_address)
 {
 	struct ifaddrmsg body = {.ifa_family = AF_INET,
 				 .ifa_prefixlen = 24,
@@ -172,7 +165,6 @@ static void test_parse_address(void **state)
 	struct net_address row;
 	uint8_t proto = 0x48;
 
-	(void)state;
 	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &row), -EBADMSG); /* no address */
 	assert_int_equal(nla_put(msg, IFA_ADDRESS, 4, peer.bytes), 0);
 	assert_int_equal(netlink_parse_address(nlmsg_hdr(msg), &row), 0);
@@ -199,7 +191,7 @@ static void test_parse_address(void **state)
 	nlmsg_free(msg);
 }
 
-static void test_parse_link(void **state)
+TEST(parse_link)
 {
 	struct ifinfomsg body = {.ifi_family = AF_UNSPEC,
 				 .ifi_index = 3,
@@ -211,7 +203,6 @@ static void test_parse_link(void **state)
 	struct nlattr *spec, *family;
 	struct net_link link;
 
-	(void)state;
 	assert_int_equal(netlink_parse_link(nlmsg_hdr(msg), &link), -EBADMSG); /* no name */
 	assert_int_equal(nla_put_string(msg, IFLA_IFNAME, "eth0"), 0);
 	assert_int_equal(netlink_parse_link(nlmsg_hdr(msg), &link), 0);
@@ -242,14 +233,13 @@ static void test_parse_link(void **state)
 	nlmsg_free(msg);
 }
 
-static void test_parse_forwarding(void **state)
+TEST(parse_forwarding)
 {
 	struct netconfmsg body = {.ncm_family = AF_INET6};
 	struct nl_msg *msg = message(RTM_NEWNETCONF, &body, sizeof(body));
 	bool router = false;
 	int link = 0;
 
-	(void)state;
 	assert_int_equal(nla_put_u32(msg, NETCONFA_IFINDEX, 4), 0);
 	assert_int_equal(netlink_parse_forwarding(nlmsg_hdr(msg), &link, &router), -ENOMSG);
 	assert_int_equal(nla_put_u32(msg, NETCONFA_FORWARDING, 1), 0);
@@ -259,15 +249,4 @@ static void test_parse_forwarding(void **state)
 	((struct netconfmsg *)nlmsg_data(nlmsg_hdr(msg)))->ncm_family = AF_INET;
 	assert_int_equal(netlink_parse_forwarding(nlmsg_hdr(msg), &link, &router), -ENOMSG);
 	nlmsg_free(msg);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_subnet),	   cmocka_unit_test(test_links),
-		cmocka_unit_test(test_dependents), cmocka_unit_test(test_parse_address),
-		cmocka_unit_test(test_parse_link), cmocka_unit_test(test_parse_forwarding),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -93,7 +93,7 @@ static unsigned int take_heard(struct fixture *f)
 	return n;
 }
 
-static void test_answers(void **state)
+TEST(answers, setup, teardown)
 {
 	char *both[] = {"10.0.0.2", "fd00::2", NULL}, *one[] = {"fd00::2", NULL};
 	struct fixture *f = *state;
@@ -130,7 +130,7 @@ static void test_answers(void **state)
 
 /* As routers do: of three pings it answers one. That is measured, and what is missing is asked for
  * again soon. */
-static void test_partly(void **state)
+TEST(partly, setup, teardown)
 {
 	char *v4[] = {"10.0.0.2", NULL}, *v6[] = {"fd00::2", NULL};
 	struct fixture *f = *state;
@@ -213,7 +213,7 @@ static void answer_from(struct fixture *f, const char *from, const struct echo *
 	close(s);
 }
 
-static void test_strangers(void **state)
+TEST(strangers, setup, teardown)
 {
 	char *addresses[] = {"10.0.0.2", NULL};
 	struct fixture *f = *state;
@@ -243,7 +243,7 @@ static void test_strangers(void **state)
 }
 
 /* Whatever is cut off, it would answer. */
-static void test_own_address(void **state)
+TEST(own_address, setup, teardown)
 {
 	char *addresses[] = {"10.0.0.1", NULL};
 	struct fixture *f = *state;
@@ -256,7 +256,7 @@ static void test_own_address(void **state)
 }
 
 /* `config check` asks as well, also where addresses can be bound that are elsewhere. */
-static void test_config_check(void **state)
+TEST(config_check, setup, teardown)
 {
 	static struct config_report report;
 	char *addresses[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3", "fd00::1", "fd00::2", NULL};
@@ -277,17 +277,4 @@ static void test_config_check(void **state)
 	addresses[1] = addresses[4] = "10.0.0.3";
 	config_try_arbiters(&f->config, true, &report);
 	assert_int_equal(report.errors, 1);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_answers, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_partly, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_strangers, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_own_address, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_config_check, setup, teardown),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

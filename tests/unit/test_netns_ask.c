@@ -49,7 +49,7 @@ static unsigned int count_questions(const struct world *w, const char *ip, bool 
 }
 
 /* One question, or three probes with as much time for the last one as for the others. */
-static void test_nobody(void **state)
+TEST(nobody, world_setup, world_teardown)
 {
 	static const char *const ips[] = {"10.0.0.99", "fd00::99"};
 	struct world *w = *state;
@@ -69,7 +69,7 @@ static void test_nobody(void **state)
 	assert_false(is_there("left", "10.0.0.99/24") || is_there("left", "fd00::99/64"));
 }
 
-static void test_somebody(void **state)
+TEST(somebody, world_setup, world_teardown)
 {
 	struct world *w = *state;
 
@@ -82,7 +82,7 @@ static void test_somebody(void **state)
 }
 
 /* An interface without any address of its own: many have only the floating IP. */
-static void test_no_own_address(void **state)
+TEST(no_own_address, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.2");
@@ -121,7 +121,7 @@ static void check_two(struct world *w, const char *ip, bool here, bool there)
 	net_free(other);
 }
 
-static void test_two(void **state)
+TEST(two, world_setup, world_teardown)
 {
 	struct world *w = *state;
 
@@ -151,7 +151,7 @@ static void flicker(struct world *w)
 	}
 }
 
-static void test_unconfirmed(void **state)
+TEST(unconfirmed, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	const struct net_event *e;
@@ -214,7 +214,7 @@ static void check_held(struct world *w, const char *ip, const char *cidr)
 	w->log_n = 0;
 }
 
-static void test_held(void **state)
+TEST(held, world_setup, world_teardown)
 {
 	struct world *w = *state;
 
@@ -225,7 +225,7 @@ static void test_held(void **state)
 }
 
 /* A start or stop has an end for it, also if its answer waits to be taken. */
-static void test_ended(void **state)
+TEST(ended, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -287,7 +287,7 @@ static void changed(bool addresses, void *userdata)
 }
 
 /* The worst answer of its addresses is that of the group, and that of other groups is none. */
-static void test_group(void **state)
+TEST(group, world_setup, world_teardown)
 {
 	static const char text[] =
 		"cluster = { name = \"c\"; arbiter = \"10.0.0.254\"; };\n"
@@ -328,20 +328,4 @@ static void test_group(void **state)
 	assert_int_equal(told.result, ASKED_UNCONFIRMED);
 	resources_free(resources);
 	config_free(config);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_nobody, world_setup, world_teardown),
-		cmocka_unit_test_setup_teardown(test_somebody, world_setup, world_teardown),
-		cmocka_unit_test_setup_teardown(test_no_own_address, world_setup, world_teardown),
-		cmocka_unit_test_setup_teardown(test_two, world_setup, world_teardown),
-		cmocka_unit_test_setup_teardown(test_unconfirmed, world_setup, world_teardown),
-		cmocka_unit_test_setup_teardown(test_held, world_setup, world_teardown),
-		cmocka_unit_test_setup_teardown(test_group, world_setup, world_teardown),
-		cmocka_unit_test_setup_teardown(test_ended, world_setup, world_teardown),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

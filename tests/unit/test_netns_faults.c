@@ -47,18 +47,18 @@ static void duplicate_found(struct world *w, const char *ip, const char *cidr)
 	await(w, 0, NET_EVENT_STARTED, 0);
 }
 
-static void test_duplicate_v4(void **state)
+TEST(duplicate_v4, world_setup, world_teardown)
 {
 	duplicate_found(*state, "10.0.0.99", "10.0.0.99/24");
 }
 
-static void test_duplicate_v6(void **state)
+TEST(duplicate_v6, world_setup, world_teardown)
 {
 	duplicate_found(*state, "fd00::99", "fd00::99/64");
 }
 
 /* Two hosts that probe at once both stay away (RFC 5227 section 2.1.1). */
-static void test_probed_by_another(void **state)
+TEST(probed_by_another, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -102,12 +102,12 @@ static void proven_conflict(struct world *w, const char *ip, const char *cidr)
 	assert_true(is_there("left", cidr));
 }
 
-static void test_proven_conflict_v4(void **state)
+TEST(proven_conflict_v4, world_setup, world_teardown)
 {
 	proven_conflict(*state, "10.0.0.99", "10.0.0.99/24");
 }
 
-static void test_proven_conflict_v6(void **state)
+TEST(proven_conflict_v6, world_setup, world_teardown)
 {
 	proven_conflict(*state, "fd00::99", "fd00::99/64");
 }
@@ -160,19 +160,19 @@ static void conflict_while_held(struct world *w, const char *ip)
 	assert_true(answers(w, ip));
 }
 
-static void test_conflict_v4(void **state)
+TEST(conflict_v4, world_setup, world_teardown)
 {
 	conflict_while_held(*state, "10.0.0.99");
 }
 
-static void test_conflict_v6(void **state)
+TEST(conflict_v6, world_setup, world_teardown)
 {
 	conflict_while_held(*state, "fd00::99");
 }
 
 /* Each claim turns clients away, so the first ones are answered at once; then four a second, since
  * anybody can go on for ever. */
-static void test_claims_without_end(void **state)
+TEST(claims_without_end, world_setup, world_teardown)
 {
 	struct net_fip_config config = config_of("10.0.0.99");
 	struct world *w = *state;
@@ -194,7 +194,7 @@ static void test_claims_without_end(void **state)
 }
 
 /* Two links on one wire: the kernel answers our own probes through the other one. */
-static void test_same_wire(void **state)
+TEST(same_wire, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_on("10.0.0.99", "left");
@@ -213,7 +213,7 @@ static void test_same_wire(void **state)
 }
 
 /* Traffic of others: the descriptor stays quiet. */
-static void test_not_woken(void **state)
+TEST(not_woken, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config v4 = config_of("10.0.0.99"), v6 = config_of("fd00::99");
@@ -265,18 +265,18 @@ static void removed_by_others(struct world *w, const char *ip, const char *cidr)
 	assert_int_equal(net_fip_stop(w->net, 2), 0);
 }
 
-static void test_removed_v4(void **state)
+TEST(removed_v4, world_setup, world_teardown)
 {
 	removed_by_others(*state, "10.0.0.99", "10.0.0.99/24");
 }
 
-static void test_removed_v6(void **state)
+TEST(removed_v6, world_setup, world_teardown)
 {
 	removed_by_others(*state, "fd00::99", "fd00::99/64");
 }
 
 /* Who does nothing else is waited out longer and longer, and that is said where it is asked for. */
-static void test_removed_at_once(void **state)
+TEST(removed_at_once, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -303,7 +303,7 @@ static void test_removed_at_once(void **state)
 }
 
 /* A cleaner that flushes everything, ours along with the primary that it hangs on. */
-static void test_flushed(void **state)
+TEST(flushed, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config v4 = config_of("10.0.0.99"), v6 = config_of("fd00::99");
@@ -319,7 +319,7 @@ static void test_flushed(void **state)
 }
 
 /* More messages than the socket takes: the loss is noticed and the table read anew. */
-static void test_overrun(void **state)
+TEST(overrun, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -348,7 +348,7 @@ static void test_overrun(void **state)
 /* ---- links ---- */
 
 /* Held, though there is no link; the guard is asked before it is there. */
-static void test_start_without_link(void **state)
+TEST(start_without_link, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config v4 = config_of("10.0.0.99"), v6 = config_of("fd00::99");
@@ -368,7 +368,7 @@ static void test_start_without_link(void **state)
 }
 
 /* The cable is lost while others are asked. */
-static void test_link_lost_in_check(void **state)
+TEST(link_lost_in_check, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -385,7 +385,7 @@ static void test_link_lost_in_check(void **state)
 }
 
 /* Not fatal: announced again when the link is back. */
-static void test_link_returns(void **state)
+TEST(link_returns, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config v4 = config_of("10.0.0.99"), v6 = config_of("fd00::99");
@@ -408,7 +408,7 @@ static void test_link_returns(void **state)
 }
 
 /* Set down by the administrator the link loses its IPv6 addresses. */
-static void test_set_down(void **state)
+TEST(set_down, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config v4 = config_of("10.0.0.99"), v6 = config_of("fd00::99");
@@ -468,7 +468,7 @@ static void expect_failure(const struct world *w, uint16_t fip, int error, const
 	assert_string_equal(e->text, text);
 }
 
-static void test_some_of_many(void **state)
+TEST(some_of_many, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.1.0"), v6 = config_on("fd00::99", "left");
@@ -505,7 +505,7 @@ static void test_some_of_many(void **state)
 }
 
 /* Deleted and made again, under its name or another one: back with the subnet. */
-static void test_link_removed(void **state)
+TEST(link_removed, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config v4 = config_of("10.0.0.99"), v6 = config_of("fd00::99");
@@ -549,7 +549,7 @@ static void test_link_removed(void **state)
 }
 
 /* Neighbours have to learn the new address. */
-static void test_mac_changes(void **state)
+TEST(mac_changes, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -563,7 +563,7 @@ static void test_mac_changes(void **state)
 
 /* The addresses of a port belong on its bridge: there it goes when its subnet is there, also if the
  * port is configured, and comes back with it. */
-static void test_bridge_port(void **state)
+TEST(bridge_port, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_on("10.0.0.99", "left"),
@@ -592,7 +592,7 @@ static void test_bridge_port(void **state)
 }
 
 /* In a vrf the interface keeps its addresses. */
-static void test_vrf(void **state)
+TEST(vrf, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -610,7 +610,7 @@ static void test_vrf(void **state)
 /* ---- starts that cannot be ---- */
 
 /* Without a place it is held, and away. */
-static void test_nowhere(void **state)
+TEST(nowhere, world_setup, world_teardown)
 {
 	static const struct {
 		const char *ip, *interface;
@@ -648,7 +648,7 @@ static void test_nowhere(void **state)
 	assert_true(is_there("up0", "10.6.0.1/24"));
 }
 
-static void test_refused(void **state)
+TEST(refused, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config good = config_of("10.0.0.99"), bad;
@@ -674,7 +674,7 @@ static void test_refused(void **state)
 }
 
 /* IPv6 switched off on the link: the kernel's reason is passed on. */
-static void test_kernel_refuses(void **state)
+TEST(kernel_refuses, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_on("fd00::99", "left");
@@ -698,7 +698,7 @@ static void test_kernel_refuses(void **state)
 
 /* ---- what a crashed agent left ---- */
 
-static void test_clean(void **state)
+TEST(clean, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config list[] = {config_of("10.0.0.97"), config_of("fd00::97")};
@@ -726,7 +726,7 @@ static void test_clean(void **state)
 }
 
 /* A start over what is left: on the same link it is taken over, elsewhere it is removed. */
-static void test_leftovers(void **state)
+TEST(leftovers, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config v4 = config_on("10.0.0.99", "up0"), v6 = config_of("fd00::99");
@@ -787,7 +787,7 @@ static void beside_quiet(struct world *w, const char *ip, const char *cidr, cons
 	w->log_n = 0;
 }
 
-static void test_beside_quiet(void **state)
+TEST(beside_quiet, world_setup, world_teardown)
 {
 	struct world *w = *state;
 
@@ -798,44 +798,9 @@ static void test_beside_quiet(void **state)
 	beside_quiet(w, "fd00::99", "fd00::99/64", "fd00::99/128");
 }
 
-#define netns_test(f) cmocka_unit_test_setup_teardown(f, world_setup, world_teardown)
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		netns_test(test_duplicate_v4),
-		netns_test(test_duplicate_v6),
-		netns_test(test_probed_by_another),
-		netns_test(test_proven_conflict_v4),
-		netns_test(test_proven_conflict_v6),
-		netns_test(test_conflict_v4),
-		netns_test(test_conflict_v6),
-		netns_test(test_claims_without_end),
-		netns_test(test_same_wire),
-		netns_test(test_not_woken),
-		netns_test(test_removed_v4),
-		netns_test(test_removed_v6),
-		netns_test(test_removed_at_once),
-		netns_test(test_flushed),
-		netns_test(test_overrun),
-		netns_test(test_start_without_link),
-		netns_test(test_link_lost_in_check),
-		netns_test(test_link_returns),
-		netns_test(test_set_down),
-		netns_test(test_some_of_many),
-		netns_test(test_link_removed),
-		netns_test(test_mac_changes),
-		netns_test(test_bridge_port),
-		netns_test(test_vrf),
-		netns_test(test_nowhere),
-		netns_test(test_refused),
-		netns_test(test_kernel_refuses),
-		netns_test(test_clean),
-		netns_test(test_leftovers),
-		netns_test(test_beside_quiet),
-	};
-
 	if (!netns_allowed())
 		return 77;
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

@@ -9,7 +9,7 @@ static void start(struct world *w, uint16_t fip, const struct net_fip_config *co
 }
 
 /* A fresh one has nothing to say, and later every event comes once and in order. */
-static void test_event_order(void **state)
+TEST(event_order, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -46,7 +46,7 @@ static void check_told(struct world *w, const char *command)
 	assert_true(w->links > before);
 }
 
-static void test_links_change(void **state)
+TEST(links_change, world_setup, world_teardown)
 {
 	const struct net_fip_config there = config_of("10.0.0.1"), nowhere = config_of("10.0.0.99");
 	char interface[NET_IFNAME_MAX];
@@ -77,7 +77,7 @@ static void test_links_change(void **state)
 }
 
 /* The kernel asks for a client in vain while the link is away, and again only a second later. */
-static void test_answers_when_the_link_is_back(void **state)
+TEST(answers_when_the_link_is_back, world_setup, world_teardown)
 {
 	const struct net_fip_config config = config_of("10.0.0.99");
 	struct world *w = *state;
@@ -97,7 +97,7 @@ static void test_answers_when_the_link_is_back(void **state)
 }
 
 /* Where it would go, and why it cannot, without a start. */
-static void test_place(void **state)
+TEST(place, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -119,7 +119,7 @@ static void test_place(void **state)
 }
 
 /* By an alternative name, given and taken while we look, and called by it. */
-static void test_alternative_name(void **state)
+TEST(alternative_name, world_setup, world_teardown)
 {
 	struct net_fip_config config = config_of("10.0.0.99");
 	char long_name[NET_IFNAME_MAX], interface[NET_IFNAME_MAX];
@@ -194,12 +194,12 @@ static void add_announce_remove(struct world *w, const char *ip, const char *cid
 	assert_true(is_there("left", "10.0.0.1/24") && is_there("left", "fd00::1/64"));
 }
 
-static void test_v4(void **state)
+TEST(v4, world_setup, world_teardown)
 {
 	add_announce_remove(*state, "10.0.0.99", "10.0.0.99/24");
 }
 
-static void test_v6(void **state)
+TEST(v6, world_setup, world_teardown)
 {
 	add_announce_remove(*state, "fd00::99", "fd00::99/64");
 }
@@ -215,7 +215,7 @@ static int find_row(const struct nlmsghdr *message, void *arg)
 	return 0;
 }
 
-static void test_attributes(void **state)
+TEST(attributes, world_setup, world_teardown)
 {
 	struct net_address v4 = {.ip = ip_of("10.0.0.99")}, v6 = {.ip = ip_of("fd00::99")};
 	struct world *w = *state;
@@ -244,7 +244,7 @@ static void test_attributes(void **state)
 }
 
 /* Interfaces are found by the longest subnet that holds the address. */
-static void test_by_subnet(void **state)
+TEST(by_subnet, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.5.9");
@@ -295,17 +295,17 @@ static void check_passes(struct world *w, const char *ip)
 	assert_true(answers(w, ip));
 }
 
-static void test_check_v4(void **state)
+TEST(check_v4, world_setup, world_teardown)
 {
 	check_passes(*state, "10.0.0.99");
 }
 
-static void test_check_v6(void **state)
+TEST(check_v6, world_setup, world_teardown)
 {
 	check_passes(*state, "fd00::99");
 }
 
-static void test_stop_while_checking(void **state)
+TEST(stop_while_checking, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -367,18 +367,18 @@ static void time_proven(struct world *w, const char *ip)
 	assert_true(wire[ROUNDS / 2] < 20000); /* a hundredfold of what it takes */
 }
 
-static void test_proven_v4(void **state)
+TEST(proven_v4, world_setup, world_teardown)
 {
 	time_proven(*state, "10.0.0.99");
 }
 
-static void test_proven_v6(void **state)
+TEST(proven_v6, world_setup, world_teardown)
 {
 	time_proven(*state, "fd00::99");
 }
 
 /* Refreshed while held. */
-static void test_refresh(void **state)
+TEST(refresh, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("fd00::99");
@@ -390,7 +390,7 @@ static void test_refresh(void **state)
 }
 
 /* A router says so in its advertisements, or its neighbours would forget it as one. */
-static void test_router_flag(void **state)
+TEST(router_flag, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("fd00::99");
@@ -408,7 +408,7 @@ static void test_router_flag(void **state)
 }
 
 /* Without an address of the node's own, the first of two is primary and the other hangs on it. */
-static void test_two_in_one_subnet(void **state)
+TEST(two_in_one_subnet, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.98");
@@ -431,7 +431,7 @@ static void test_two_in_one_subnet(void **state)
 }
 
 /* The node's own address comes and goes while ours stays, and ours goes without taking it along. */
-static void test_own_address_changes(void **state)
+TEST(own_address_changes, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -472,12 +472,12 @@ static void lifetime(struct world *w, const char *ip, const char *cidr)
 	assert_int_equal(net_fip_stop(w->net, 0), 0);
 }
 
-static void test_lifetime_v4(void **state)
+TEST(lifetime_v4, world_setup, world_teardown)
 {
 	lifetime(*state, "10.0.0.99", "10.0.0.99/24");
 }
 
-static void test_lifetime_v6(void **state)
+TEST(lifetime_v6, world_setup, world_teardown)
 {
 	lifetime(*state, "fd00::99", "fd00::99/64");
 }
@@ -489,7 +489,7 @@ static void guard(struct net_guarded *list, size_t n, void *userdata)
 }
 
 /* What ends it in time loses its place, as a packet filter may: from then on it has a lifetime. */
-static void test_guard_lost(void **state)
+TEST(guard_lost, world_setup, world_teardown)
 {
 	struct net_fip_config config = config_of("10.0.0.99");
 	struct world *w = *state;
@@ -512,7 +512,7 @@ static void test_guard_lost(void **state)
 #define MANY NET_FIPS_MAX
 
 /* The most that there can be, all at once. */
-static void test_many(void **state)
+TEST(many, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -547,7 +547,7 @@ static void test_many(void **state)
 }
 
 /* Nobody's clients wait for what only some hosts need: the other form of an announcement. */
-static void test_told_first(void **state)
+TEST(told_first, world_setup, world_teardown)
 {
 	const struct net_fip_config a = config_of("10.0.0.98"), b = config_of("10.0.0.99");
 	struct packet_claim claim;
@@ -569,7 +569,7 @@ static void test_told_first(void **state)
 }
 
 /* Loopback has no neighbours: nothing to check, nothing to announce. */
-static void test_loopback(void **state)
+TEST(loopback, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -585,38 +585,9 @@ static void test_loopback(void **state)
 	assert_int_equal(net_fip_stop(w->net, 0), 0);
 }
 
-#define netns_test(f) cmocka_unit_test_setup_teardown(f, world_setup, world_teardown)
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		netns_test(test_event_order),
-		netns_test(test_links_change),
-		netns_test(test_answers_when_the_link_is_back),
-		netns_test(test_place),
-		netns_test(test_alternative_name),
-		netns_test(test_v4),
-		netns_test(test_v6),
-		netns_test(test_attributes),
-		netns_test(test_by_subnet),
-		netns_test(test_check_v4),
-		netns_test(test_check_v6),
-		netns_test(test_stop_while_checking),
-		netns_test(test_proven_v4),
-		netns_test(test_proven_v6),
-		netns_test(test_refresh),
-		netns_test(test_lifetime_v4),
-		netns_test(test_lifetime_v6),
-		netns_test(test_guard_lost),
-		netns_test(test_router_flag),
-		netns_test(test_two_in_one_subnet),
-		netns_test(test_own_address_changes),
-		netns_test(test_many),
-		netns_test(test_told_first),
-		netns_test(test_loopback),
-	};
-
 	if (!netns_allowed())
 		return 77;
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

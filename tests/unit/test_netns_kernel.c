@@ -8,7 +8,7 @@
 #include <linux/udp.h>
 #include <sys/ioctl.h>
 
-static void test_answer(void **state)
+TEST(answer, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct probe_answer answer;
@@ -31,7 +31,7 @@ static void test_answer(void **state)
 }
 
 /* The age is that of the last vector, on the clock of the kernel that tells it. */
-static void test_age(void **state)
+TEST(age, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct probe_answer answer;
@@ -51,7 +51,7 @@ static void test_age(void **state)
 }
 
 /* Rule K21. Only a probe that is granted to sets it, and who is woken finds it late. */
-static void test_alarm(void **state)
+TEST(alarm, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct pollfd bell = {.fd = hb_kernel_bell_fd(k->kernel), .events = POLLIN};
@@ -78,7 +78,7 @@ static void test_alarm(void **state)
 	assert_int_equal(poll(&bell, 1, 0), 0);
 }
 
-static void test_rotation(void **state)
+TEST(rotation, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_keys keys = k->hb_keys;
@@ -130,7 +130,7 @@ static void check_byte(struct kernel_world *k, enum probe_at at, uint8_t v, enum
 		fail_msg("byte %d: %s is not counted", at, hb_kernel_count_name(count));
 }
 
-static void test_refused(void **state)
+TEST(refused, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	uint8_t data[HB_PROBE_BYTES + 1] = {};
@@ -186,7 +186,7 @@ static void put_from(int fd, const char *to_ip, const uint8_t data[HB_PROBE_BYTE
 }
 
 /* Authentic, but from elsewhere: nobody gets an answer, nor does the one whose name it has. */
-static void test_spoofed(void **state)
+TEST(spoofed, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct probe_answer answer;
@@ -217,7 +217,7 @@ static void test_spoofed(void **state)
 }
 
 /* What is for another address or port is none of ours: it goes where it would have gone. */
-static void test_not_ours(void **state)
+TEST(not_ours, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct sockaddr_in a = {.sin_family = AF_INET, .sin_port = htons(KW_PORT)};
@@ -238,7 +238,7 @@ static void test_not_ours(void **state)
 	close(fd);
 }
 
-static void test_replayed(void **state)
+TEST(replayed, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	uint8_t data[HB_PROBE_BYTES], newer[HB_PROBE_BYTES];
@@ -273,7 +273,7 @@ static void test_replayed(void **state)
 }
 
 /* An answer goes to the agent, and is not answered; our own probe is not either. */
-static void test_reflected(void **state)
+TEST(reflected, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_probe_route route = {.cluster_id = KW_CLUSTER, .from = 0, .to = 1};
@@ -295,7 +295,7 @@ static void test_reflected(void **state)
 }
 
 /* Forgeries as fast as they go: none is answered, and the genuine ones still are. */
-static void test_flood(void **state)
+TEST(flood, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	uint8_t data[HB_PROBE_BYTES];
@@ -343,7 +343,7 @@ static bool can(const char *command)
 	return system(quiet) == 0;
 }
 
-static void test_bridge(void **state)
+TEST(bridge, kw_setup_bare, kw_teardown)
 {
 	struct kernel_world *k = *state;
 
@@ -354,7 +354,7 @@ static void test_bridge(void **state)
 }
 
 /* Its port has another hardware address: there it seems to be for somebody else. */
-static void test_bridge_with_address(void **state)
+TEST(bridge_with_address, kw_setup_bare, kw_teardown)
 {
 	struct kernel_world *k = *state;
 
@@ -364,7 +364,7 @@ static void test_bridge_with_address(void **state)
 	check_over(k, "bridge", "right");
 }
 
-static void test_macvlan(void **state)
+TEST(macvlan, kw_setup_bare, kw_teardown)
 {
 	struct kernel_world *k = *state;
 
@@ -374,7 +374,7 @@ static void test_macvlan(void **state)
 	check_over(k, "part", "right");
 }
 
-static void test_vlan(void **state)
+TEST(vlan, kw_setup_bare, kw_teardown)
 {
 	struct kernel_world *k = *state;
 
@@ -386,7 +386,7 @@ static void test_vlan(void **state)
 	check_over(k, "left.5", "right.5");
 }
 
-static void test_bond(void **state)
+TEST(bond, kw_setup_bare, kw_teardown)
 {
 	struct kernel_world *k = *state;
 
@@ -505,7 +505,7 @@ static void check_packet(struct kernel_world *k, struct packet *p, const struct 
 }
 
 /* Tags without a VLAN device: the answer has the tag of the probe. */
-static void test_tagged(void **state)
+TEST(tagged, kw_setup, kw_teardown)
 {
 	static const uint8_t head[] = {2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2, 0x81, 0, 0, 5};
 	struct kernel_world *k = *state;
@@ -557,7 +557,7 @@ static void test_tagged(void **state)
 }
 
 /* A device without a link-layer header; the test is its other end. */
-static void test_tun(void **state)
+TEST(tun, kw_setup_bare, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct ifreq request = {.ifr_flags = IFF_TUN | IFF_NO_PI, .ifr_name = "tun"};
@@ -590,17 +590,7 @@ static void test_tun(void **state)
 
 int main(void)
 {
-#define T(f) cmocka_unit_test_setup_teardown(f, kw_setup, kw_teardown)
-#define B(f) cmocka_unit_test_setup_teardown(f, kw_setup_bare, kw_teardown)
-	const struct CMUnitTest tests[] = {
-		T(test_answer),	   T(test_age),	    T(test_alarm),    T(test_rotation),
-		T(test_refused),   T(test_spoofed), T(test_not_ours), T(test_replayed),
-		T(test_reflected), T(test_flood),   B(test_bridge),   B(test_bridge_with_address),
-		B(test_macvlan),   B(test_vlan),    B(test_bond),     T(test_tagged),
-		B(test_tun),
-	};
-
 	if (!kw_allowed())
 		return 77;
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

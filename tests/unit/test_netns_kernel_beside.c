@@ -37,7 +37,7 @@ static unsigned int announced(struct kernel_world *k)
 /* ---- an ingress qdisc ---- */
 
 /* It was there first: clsact cannot be made beside it, and it has no hook for what goes out. */
-static void test_ingress_qdisc(void **state)
+TEST(ingress_qdisc, kw_setup_bare, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_kernel_config config = kw_config(k);
@@ -126,7 +126,7 @@ static unsigned int raised(struct kernel_world *k, int *ret_error)
 	return n;
 }
 
-static void test_put_before(void **state)
+TEST(put_before, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	int error = 0;
@@ -147,7 +147,7 @@ static void test_put_before(void **state)
 }
 
 /* Who comes back again and again is let alone, and that is said. */
-static void test_no_endless_fight(void **state)
+TEST(no_endless_fight, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_kernel_problem problem;
@@ -175,7 +175,7 @@ static void test_no_endless_fight(void **state)
 
 /* ---- what others take away ---- */
 
-static void test_told_by_netlink(void **state)
+TEST(told_by_netlink, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 
@@ -241,7 +241,7 @@ static void protect_on_bridge(struct kernel_world *k, const char *ip)
 }
 
 /* The other host is the new owner; here the addresses are still there, without a lease. */
-static void test_guests(void **state)
+TEST(guests, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	int guest = build_bridge(k);
@@ -265,7 +265,7 @@ static void test_guests(void **state)
 }
 
 /* A guest that knows the old owner learns of the new one by what that announces. */
-static void test_guest_hears_announcement(void **state)
+TEST(guest_hears_announcement, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	int guest = build_bridge(k);
@@ -299,7 +299,7 @@ static void test_guest_hears_announcement(void **state)
 }
 
 /* A port that leaves its bridge is an interface like any other. */
-static void test_port_leaves(void **state)
+TEST(port_leaves, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct kernel_hook hook = {.index = (int)if_nametoindex("left"), .link_layer = true};
@@ -317,13 +317,5 @@ static void test_port_leaves(void **state)
 
 int main(void)
 {
-#define T(f) cmocka_unit_test_setup_teardown(f, kw_setup, kw_teardown)
-#define B(f) cmocka_unit_test_setup_teardown(f, kw_setup_bare, kw_teardown)
-	const struct CMUnitTest tests[] = {
-		B(test_ingress_qdisc),	 T(test_put_before), T(test_no_endless_fight),
-		T(test_told_by_netlink), T(test_guests),     T(test_guest_hears_announcement),
-		T(test_port_leaves),
-	};
-
-	return kw_allowed() ? kw_run_both(tests) : 77;
+	return kw_allowed() ? kw_run_both() : 77;
 }

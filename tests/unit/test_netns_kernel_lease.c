@@ -46,7 +46,7 @@ static void wait_until(ha_time at)
 }
 
 /* The agent's word alone (K2). */
-static void test_word(void **state)
+TEST(word, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	ha_time end;
@@ -73,7 +73,7 @@ static void test_word(void **state)
 }
 
 /* Rule K17: with a lease, too, neighbours learn nothing; until it is started here, or unmuted. */
-static void test_muted(void **state)
+TEST(muted, kw_setup, kw_teardown)
 {
 	static const char *const ips[] = {FIP4, FIP6};
 	struct kernel_world *k = *state;
@@ -140,7 +140,7 @@ static unsigned int seen_out(struct kernel_world *k)
 	return n;
 }
 
-static void test_egress(void **state)
+TEST(egress, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 
@@ -180,7 +180,7 @@ static struct probe_answer grant(struct kernel_world *k, uint64_t lease_us)
 	return kw_ask(k, 1, 0, &probe);
 }
 
-static void test_grants(void **state)
+TEST(grants, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_kernel_lease lease;
@@ -208,7 +208,7 @@ static void test_grants(void **state)
 }
 
 /* Grants that run out; what comes later begins nothing. */
-static void test_grants_run_out(void **state)
+TEST(grants_run_out, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_kernel_lease lease;
@@ -228,7 +228,7 @@ static void test_grants_run_out(void **state)
 }
 
 /* A token of a former lease is no grant of this one (K1, L7). */
-static void test_grant_of_former_lease(void **state)
+TEST(grant_of_former_lease, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct probe probe;
@@ -251,7 +251,7 @@ static void test_grant_of_former_lease(void **state)
 	check_both(k, false);
 }
 
-static void test_refusal(void **state)
+TEST(refusal, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct probe probe = kw_probe(k);
@@ -288,7 +288,7 @@ static void test_refusal(void **state)
 }
 
 /* In our name (K8, K9). */
-static void test_delegation(void **state)
+TEST(delegation, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct delegation to_1 = {.lease_us = 5000, .incarnation = {[1] = KW_PEER}};
@@ -323,7 +323,7 @@ static void test_delegation(void **state)
 }
 
 /* What a dead agent leaves goes dark by itself, and stays so until the next one has a lease. */
-static void test_agent_gone(void **state)
+TEST(agent_gone, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	ha_time end;
@@ -345,7 +345,7 @@ static void test_agent_gone(void **state)
 	check_both(k, false);
 }
 
-static void test_protect_limits(void **state)
+TEST(protect_limits, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	uint8_t ip[4] = {10, 1, 0, 0};
@@ -379,15 +379,7 @@ static void test_protect_limits(void **state)
 
 int main(void)
 {
-#define T(f) cmocka_unit_test_setup_teardown(f, kw_setup, kw_teardown)
-	const struct CMUnitTest tests[] = {
-		T(test_word),		T(test_muted),		T(test_egress),
-		T(test_grants),		T(test_grants_run_out), T(test_grant_of_former_lease),
-		T(test_refusal),	T(test_delegation),	T(test_agent_gone),
-		T(test_protect_limits),
-	};
-
 	if (!kw_allowed())
 		return 77;
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

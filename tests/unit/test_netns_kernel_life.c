@@ -46,7 +46,7 @@ static void agent_signal(pid_t pid, int signal)
 }
 
 /* Answers go on whatever becomes of the agent, and tell it. */
-static void test_stopped_and_killed(void **state)
+TEST(stopped_and_killed, kw_setup_bare, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	uint64_t age;
@@ -79,7 +79,7 @@ static void test_stopped_and_killed(void **state)
 }
 
 /* By link, as each has a socket of its own. */
-static void test_gone(void **state)
+TEST(gone, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 
@@ -92,7 +92,7 @@ static void test_gone(void **state)
 
 /* ---- one agent after the other ---- */
 
-static void test_take_over(void **state)
+TEST(take_over, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_kernel *former = k->kernel;
@@ -148,7 +148,7 @@ static void test_take_over(void **state)
 
 /* Of another cluster: nothing of the former one's counts. */
 /* Rule K16: the lease of a killed agent goes on, and what it delegated; not that of another. */
-static void test_resume(void **state)
+TEST(resume, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_kernel_config config = kw_config(k);
@@ -183,7 +183,7 @@ static void test_resume(void **state)
 }
 
 /* Whoever clears away after an agent ends its lease: peers need not wait. */
-static void test_forgotten(void **state)
+TEST(forgotten, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct probe_answer answer;
@@ -198,7 +198,7 @@ static void test_forgotten(void **state)
 	assert_true(answer.gone && !answer.leased);
 }
 
-static void test_take_over_other_cluster(void **state)
+TEST(take_over_other_cluster, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_kernel_config config = kw_config(k);
@@ -267,7 +267,7 @@ static void stream_check(int fd, pid_t pid)
 	close(fd);
 }
 
-static void test_no_packet_lost(void **state)
+TEST(no_packet_lost, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	int in = stream_open(k->w->here, k->w->here), out = stream_open(k->w->there, k->w->here);
@@ -296,7 +296,7 @@ static void test_no_packet_lost(void **state)
 /* ---- maps of another form, more than one set ---- */
 
 /* As after an upgrade: the programs are replaced at once, and what is protected stays so. */
-static void test_other_layout(void **state)
+TEST(other_layout, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_kernel *former = k->kernel;
@@ -325,7 +325,7 @@ static void test_other_layout(void **state)
 }
 
 /* Two sets, as of an agent that was killed while it replaced another's. */
-static void test_two_sets(void **state)
+TEST(two_sets, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_kernel *first = k->kernel, *second;
@@ -361,7 +361,7 @@ static void test_two_sets(void **state)
 
 /* ---- interfaces ---- */
 
-static void test_interfaces(void **state)
+TEST(interfaces, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct kernel_hook hook = {.link_layer = true};
@@ -390,7 +390,7 @@ static void test_interfaces(void **state)
 }
 
 /* The link goes and comes back, as with a driver that is loaded anew. */
-static void test_link_again(void **state)
+TEST(link_again, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	char error[HB_ERROR_SIZE];
@@ -434,7 +434,7 @@ static int foreign_attach(uint32_t handle, uint32_t priority, int fd)
 }
 
 /* Behind ours, one that drops all: it still does, and probes are answered before it. */
-static void test_foreign_filter(void **state)
+TEST(foreign_filter, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	int fd = foreign_program(2 /* TC_ACT_SHOT */);
@@ -457,7 +457,7 @@ static void test_foreign_filter(void **state)
 
 /* Both our handles in somebody else's hands are told, and left alone; the other interfaces are
  * served. With tcx there are no handles. */
-static void test_handle_taken(void **state)
+TEST(handle_taken, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	char error[HB_ERROR_SIZE] = "";
@@ -478,7 +478,7 @@ static void test_handle_taken(void **state)
 	shell("tc filter show dev left ingress | grep -q foreign");
 }
 
-static void test_detach(void **state)
+TEST(detach, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct kernel_hook hook = {.index = (int)if_nametoindex("left")};
@@ -496,7 +496,7 @@ static void test_detach(void **state)
 
 /* ---- what the status shows ---- */
 
-static void test_programs(void **state)
+TEST(programs, kw_setup, kw_teardown)
 {
 	static const char *const names[] = {"hf_ingress", "hf_egress", "hf_ingress_l3",
 					    "hf_egress_l3"};
@@ -564,7 +564,7 @@ static void refused_without(struct kernel_world *k, const unsigned int *capabili
 	print_message("  %s\n", error[0] ? error : "(accepted)");
 }
 
-static void test_not_permitted(void **state)
+TEST(not_permitted, kw_setup_bare, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	char error[HB_ERROR_SIZE];
@@ -585,7 +585,7 @@ static void test_not_permitted(void **state)
 }
 
 /* What cannot be begun leaves nothing attached that no agent renews. */
-static void test_failure_detaches(void **state)
+TEST(failure_detaches, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	struct hb_kernel_config config = kw_config(k);
@@ -613,27 +613,5 @@ static void test_failure_detaches(void **state)
 
 int main(void)
 {
-#define T(f) cmocka_unit_test_setup_teardown(f, kw_setup, kw_teardown)
-#define B(f) cmocka_unit_test_setup_teardown(f, kw_setup_bare, kw_teardown)
-	const struct CMUnitTest tests[] = {
-		B(test_stopped_and_killed),
-		T(test_gone),
-		T(test_take_over),
-		T(test_take_over_other_cluster),
-		T(test_resume),
-		T(test_forgotten),
-		T(test_no_packet_lost),
-		T(test_other_layout),
-		T(test_two_sets),
-		T(test_interfaces),
-		T(test_link_again),
-		T(test_foreign_filter),
-		T(test_handle_taken),
-		T(test_detach),
-		T(test_programs),
-		B(test_not_permitted),
-		T(test_failure_detaches),
-	};
-
-	return kw_allowed() ? kw_run_both(tests) : 77;
+	return kw_allowed() ? kw_run_both() : 77;
 }

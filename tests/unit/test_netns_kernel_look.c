@@ -29,7 +29,7 @@ static unsigned int carrying(const struct kernel_world *k)
 	return n;
 }
 
-static void test_new_ones_at_once(void **state)
+TEST(new_ones_at_once, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 
@@ -50,7 +50,7 @@ static void test_new_ones_at_once(void **state)
 }
 
 /* What somebody takes away comes back within one round. */
-static void test_others_in_turn(void **state)
+TEST(others_in_turn, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	unsigned int healed = 0;
@@ -70,7 +70,7 @@ static void test_others_in_turn(void **state)
 }
 
 /* One that matters is looked at whatever the turn. */
-static void test_touched(void **state)
+TEST(touched, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 
@@ -88,7 +88,7 @@ static void test_touched(void **state)
 }
 
 /* Also one that was made again with the number of another: its turn comes. */
-static void test_index_again(void **state)
+TEST(index_again, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	unsigned int healed = 0;
@@ -115,7 +115,7 @@ static unsigned int protected(struct kernel_world *k)
 }
 
 /* The rest goes on: answers, and what the agent wrote. */
-static void test_forget(void **state)
+TEST(forget, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	const uint8_t ip[4] = {10, 0, 0, 99}, ip6[16] = {0xfd, [15] = 9};
@@ -134,11 +134,5 @@ static void test_forget(void **state)
 
 int main(void)
 {
-#define T(f) cmocka_unit_test_setup_teardown(f, kw_setup, kw_teardown)
-	const struct CMUnitTest tests[] = {
-		T(test_new_ones_at_once), T(test_others_in_turn), T(test_touched),
-		T(test_index_again),	  T(test_forget),
-	};
-
-	return kw_allowed() ? kw_run_both(tests) : 77;
+	return kw_allowed() ? kw_run_both() : 77;
 }

@@ -7,17 +7,16 @@
 #include "tests/unit/kernel_rig.h"
 
 #include "hb/bpf/writer.h"
+#include "tests/unit/test.h"
 
 #include <fcntl.h>
 #include <linux/if_tun.h>
 #include <linux/virtio_net.h>
 #include <net/if.h>
 #include <poll.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <sys/ioctl.h>
 #include <sys/uio.h>
-#include <cmocka.h>
 
 #define PATIENCE_MS 60000 /* for what must happen: a loaded machine may be slow */
 
@@ -149,11 +148,10 @@ static void check_probe(const struct device *d, uint8_t link, unsigned int tags)
 /* ---- tests ---- */
 
 /* The first tag goes into metadata on its way in, and comes back into the packet. */
-static void test_tags(void **state)
+TEST(tags)
 {
 	struct device d = device_new("hftap", IFF_TAP);
 
-	(void)state;
 	for (uint8_t link = 0; link < 2; link++)
 		for (unsigned int tags = 0; tags <= 3; tags++)
 			check_probe(&d, link, tags);
@@ -161,12 +159,11 @@ static void test_tags(void **state)
 }
 
 /* What is for another MAC address, as on a bridge or a promiscuous device, is left alone. */
-static void test_for_others(void **state)
+TEST(for_others)
 {
 	struct device d = device_new("hftap", IFF_TAP);
 	struct frame f = device_probe(&d, 0, 0);
 
-	(void)state;
 	f.bytes[5] = 11;
 	device_write(&d, &f, NULL);
 	f.bytes[0] = 3;
@@ -177,12 +174,11 @@ static void test_for_others(void **state)
 	close(d.fd);
 }
 
-static void test_no_link_layer(void **state)
+TEST(no_link_layer)
 {
 	struct device d = device_new("hftun", IFF_TUN);
 	struct frame f;
 
-	(void)state;
 	check_probe(&d, 0, 0);
 	check_probe(&d, 1, 0);
 	f = device_probe(&d, 0, 0);
@@ -226,11 +222,10 @@ static void check_partial(const struct device *d, uint8_t link)
 	check_answer(&probe, &got);
 }
 
-static void test_partial_sums(void **state)
+TEST(partial_sums)
 {
 	struct device d = device_new("hftap", IFF_TAP | IFF_VNET_HDR);
 
-	(void)state;
 	check_partial(&d, 0);
 	check_partial(&d, 1);
 	check_probe(&d, 0, 0);
@@ -243,11 +238,10 @@ static void test_partial_sums(void **state)
 }
 
 /* Packets whose bytes lie in pieces, cut at any place. */
-static void test_fragments_of_memory(void **state)
+TEST(fragments_of_memory)
 {
 	struct device d = device_new("hftap", IFF_TAP | IFF_NAPI | IFF_NAPI_FRAGS);
 
-	(void)state;
 	for (uint8_t link = 0; link < 2; link++) {
 		for (size_t cut = 14; cut < 100; cut += 3) {
 			struct frame f = device_probe(&d, link, (unsigned int)cut % 3), got;
@@ -283,7 +277,7 @@ static void send_text(int fd, const char *text)
 }
 
 /* What the stack itself sends from a protected address; and from another, which always goes. */
-static void test_sent_without_lease(void **state)
+TEST(sent_without_lease)
 {
 	static const uint8_t fip[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, 9, 9, 9};
 	struct device d = device_new("hftun", IFF_TUN);
@@ -291,7 +285,6 @@ static void test_sent_without_lease(void **state)
 	struct frame got;
 	int from_fip, from_other;
 
-	(void)state;
 	shell("ip addr add 10.9.9.9/24 dev hftun && ip addr add 10.9.9.8/24 dev hftun");
 	from_fip = udp_from("10.9.9.9");
 	from_other = udp_from("10.9.9.8");
@@ -315,14 +308,6 @@ static void test_sent_without_lease(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_tags),
-		cmocka_unit_test(test_for_others),
-		cmocka_unit_test(test_no_link_layer),
-		cmocka_unit_test(test_partial_sums),
-		cmocka_unit_test(test_fragments_of_memory),
-		cmocka_unit_test(test_sent_without_lease),
-	};
 	int r;
 
 	if (access("/dev/net/tun", W_OK) < 0) {
@@ -333,7 +318,7 @@ int main(void)
 	r = rig_begin(&rig);
 	if (r != 0)
 		return r;
-	r = cmocka_run_group_tests(tests, NULL, NULL);
+	r = tests_run(NULL, NULL);
 	rig_unload(&rig);
 	return r;
 }

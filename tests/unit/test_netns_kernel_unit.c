@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Units under lease (rule K18): a cgroup with the program, put there as systemd does it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "include/proc.h"
 #include "tests/unit/kernel_world.h"
+#include "tests/unit/test.h"
 
 #include <bpf/bpf.h>
 #include <fcntl.h>
@@ -101,7 +98,7 @@ static void check_traffic(struct kernel_world *k, int ours, bool flows)
 	(void)close(other);
 }
 
-static void test_ends_with_the_lease(void **state)
+TEST(ends_with_the_lease, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	char error[HB_ERROR_SIZE] = "";
@@ -136,7 +133,7 @@ static void test_ends_with_the_lease(void **state)
 }
 
 /* The next agent goes on with the maps, and has other programs. */
-static void test_another_agent(void **state)
+TEST(another_agent, kw_setup, kw_teardown)
 {
 	struct kernel_world *k = *state;
 	char error[HB_ERROR_SIZE] = "";
@@ -156,10 +153,6 @@ static void test_another_agent(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_ends_with_the_lease, kw_setup, kw_teardown),
-		cmocka_unit_test_setup_teardown(test_another_agent, kw_setup, kw_teardown),
-	};
 	int r;
 
 	if (!kw_allowed())
@@ -169,7 +162,7 @@ int main(void)
 		clean();
 		return 0;
 	}
-	r = cmocka_run_group_tests(tests, NULL, NULL);
+	r = tests_run(NULL, NULL);
 	clean();
 	return r;
 }

@@ -46,7 +46,7 @@ static char *words(const char *text)
 
 /* ---- ping ---- */
 
-static void test_ping(void **state)
+TEST(ping, setup, teardown)
 {
 	struct place *p = *state;
 	static char *v4[] = {NULL, NULL}, *v6[] = {NULL, NULL}, *one_of[] = {NULL, NULL, NULL},
@@ -82,7 +82,7 @@ static void test_ping(void **state)
 	assert_true(stats_of(p->w, 3).failures >= 1);
 }
 
-static void test_ping_that_stops(void **state)
+TEST(ping_that_stops, setup, teardown)
 {
 	struct place *p = *state;
 	static char *list[] = {NULL, NULL};
@@ -101,7 +101,7 @@ static void test_ping_that_stops(void **state)
 
 /* Two monitors of the same address do not take each other's answers for theirs, nor those of
  * ping(8) beside them. */
-static void test_many_pings(void **state)
+TEST(many_pings, setup, teardown)
 {
 	struct place *p = *state;
 	static char *good[] = {NULL, NULL}, *silent[] = {NULL, NULL};
@@ -129,7 +129,7 @@ static void test_many_pings(void **state)
 
 /* ---- link ---- */
 
-static void test_link(void **state)
+TEST(link, setup, teardown)
 {
 	struct place *p = *state;
 	struct monitor_config *m = add_monitor(p->w, MONITOR_LINK);
@@ -180,7 +180,7 @@ static void add_fip(struct place *p, const char *ip, const char *interface, bool
 	m->check_link = check_link;
 }
 
-static void test_floating_ip(void **state)
+TEST(floating_ip, setup, teardown)
 {
 	struct place *p = *state;
 
@@ -221,7 +221,7 @@ static void test_floating_ip(void **state)
 
 /* ---- servers behind a silent network ---- */
 
-static void test_silent_network(void **state)
+TEST(silent_network, setup, teardown)
 {
 	struct place *p = *state;
 	struct monitor_config *m = add_monitor(p->w, MONITOR_TCP);
@@ -249,16 +249,9 @@ static void test_silent_network(void **state)
 	assert_true(stats.min_us >= 400 * USEC_PER_MSEC);
 }
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		TEST(test_ping), TEST(test_ping_that_stops), TEST(test_many_pings),
-		TEST(test_link), TEST(test_floating_ip),     TEST(test_silent_network),
-	};
-
 	if (!netns_allowed())
 		return 0;
-	return cmocka_run_group_tests_name("netns_monitor", tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

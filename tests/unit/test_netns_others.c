@@ -48,7 +48,7 @@ static void check_stray(struct world *w, const char *ip, const char *cidr)
 	assert_int_equal(look(w, &config, ""), NET_STRAY_NONE);
 }
 
-static void test_stray(void **state)
+TEST(stray, world_setup, world_teardown)
 {
 	struct world *w = *state;
 
@@ -58,7 +58,7 @@ static void test_stray(void **state)
 }
 
 /* A node's own address, configured as a floating IP by mistake, must not be taken from it. */
-static void test_lone(void **state)
+TEST(lone, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.6.0.1");
@@ -76,7 +76,7 @@ static void test_lone(void **state)
 	assert_false(is_there("up0", "10.6.0.1/24"));
 }
 
-static void test_quiet(void **state)
+TEST(quiet, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -91,7 +91,7 @@ static void test_quiet(void **state)
 }
 
 /* An address of another interface goes when the floating IP is started where it belongs. */
-static void test_start_moves_it(void **state)
+TEST(start_moves_it, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_fip_config config = config_of("10.0.0.99");
@@ -146,7 +146,7 @@ static void check_silent(struct world *w, const char *ip, const char *cidr)
 	w->log_n = w->trace_n = 0;
 }
 
-static void test_silent(void **state)
+TEST(silent, world_setup, world_teardown)
 {
 	struct world *w = *state;
 
@@ -157,7 +157,7 @@ static void test_silent(void **state)
 }
 
 /* However many there are, the network hears few questions a second, and all are asked for. */
-static void test_many(void **state)
+TEST(many, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	unsigned int questions = 0;
@@ -198,7 +198,7 @@ static bool is_10_0_0_2(const struct sockaddr_storage *address, void *userdata)
 	return address->ss_family == AF_INET && v4->sin_addr.s_addr == htonl(0x0a000002);
 }
 
-static void test_who(void **state)
+TEST(who, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	struct net_rival rival = {.mac = RIGHT_MAC}, stranger = {.mac = "02:00:00:00:00:77"};
@@ -214,18 +214,9 @@ static void test_who(void **state)
 	assert_int_not_equal(n, 0);
 }
 
-#define netns_test(f) cmocka_unit_test_setup_teardown(f, world_setup, world_teardown)
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		netns_test(test_stray),	 netns_test(test_lone),
-		netns_test(test_quiet),	 netns_test(test_start_moves_it),
-		netns_test(test_silent), netns_test(test_many),
-		netns_test(test_who),
-	};
-
 	if (!netns_allowed())
 		return 77;
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

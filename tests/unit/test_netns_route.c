@@ -60,7 +60,7 @@ static void await_shown(struct world *w, const char *what, const char *line)
 }
 
 /* They come before STARTED, and go with a stop; those of the node itself stay, and count again. */
-static void test_v4(void **state)
+TEST(v4, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	PLAN(plan, "10.0.0.99", "10.9.0.0/16 via 10.0.0.2", "default via 10.0.0.2",
@@ -84,7 +84,7 @@ static void test_v4(void **state)
 	assert_true(shows("route get 8.8.8.8", "via 10.0.0.3 dev left src 10.0.0.1"));
 }
 
-static void test_v6(void **state)
+TEST(v6, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	PLAN(plan, "fd00::99", "default via fd00::2", "2001:db8::/32 via fe80::ff:fe00:2",
@@ -107,7 +107,7 @@ static void test_v6(void **state)
 }
 
 /* Whatever removes them: they are back at once. */
-static void test_put_back(void **state)
+TEST(put_back, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	PLAN(plan, "10.0.0.99", "10.9.0.0/16 via 10.0.0.2", "rule table 100");
@@ -133,7 +133,7 @@ static void test_put_back(void **state)
 }
 
 /* What takes them away with the link or the subnet gives them back. */
-static void test_cause(void **state)
+TEST(cause, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	PLAN(plan, "10.0.0.99", "10.9.0.0/16 via 10.0.0.2");
@@ -159,7 +159,7 @@ static void test_cause(void **state)
 }
 
 /* One that cannot be added fails the start, and leaves nothing. */
-static void test_impossible(void **state)
+TEST(impossible, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	PLAN(plan, "10.0.0.99", "10.9.0.0/16 via 10.0.0.2", "rule table 7",
@@ -181,7 +181,7 @@ static void test_impossible(void **state)
 }
 
 /* Several floating IPs with the same routes: each has them for as long as it is there. */
-static void test_shared(void **state)
+TEST(shared, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	PLAN(a, "10.0.0.98", "default via 10.0.0.2", "rule from all to 10.9.0.0/16 table 100");
@@ -208,7 +208,7 @@ static void test_shared(void **state)
 }
 
 /* What changes while the address stays: the rest is never away. */
-static void test_change(void **state)
+TEST(change, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	PLAN(before, "10.0.0.99", "10.9.0.0/16 via 10.0.0.2", "10.8.0.0/16 via 10.0.0.2");
@@ -246,7 +246,7 @@ static void check_takeover(struct world *w, const struct plan *plan, const struc
 }
 
 /* The next agent takes over what it needs without a gap, and removes the rest, but of others. */
-static void test_leftovers(void **state)
+TEST(leftovers, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	PLAN(plan, "10.0.0.99", "default via 10.0.0.2 table 100", "rule table 100");
@@ -269,7 +269,7 @@ static int ignore(const struct nlmsghdr *, void *)
 }
 
 /* As IPv6 with ipv6.disable=1: nothing is left there, and no stop fails for it. */
-static void test_no_such_family(void **state)
+TEST(no_such_family, world_setup, world_teardown)
 {
 	const struct net_route like = {.rule = true, .to.family = AF_IPX};
 	struct world *w = *state;
@@ -278,7 +278,7 @@ static void test_no_such_family(void **state)
 }
 
 /* A router with very many routes that change all the time: none of them wakes us. */
-static void test_flood(void **state)
+TEST(flood, world_setup, world_teardown)
 {
 	struct world *w = *state;
 	PLAN(plan, "10.0.0.99", "10.9.0.0/16 via 10.0.0.2");
@@ -297,19 +297,9 @@ static void test_flood(void **state)
 	await(w, 0, NET_EVENT_ROUTE_BACK, 0);
 }
 
-#define netns_test(f) cmocka_unit_test_setup_teardown(f, world_setup, world_teardown)
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		netns_test(test_v4),	     netns_test(test_v6),
-		netns_test(test_put_back),   netns_test(test_cause),
-		netns_test(test_impossible), netns_test(test_shared),
-		netns_test(test_change),     netns_test(test_leftovers),
-		netns_test(test_flood),	     netns_test(test_no_such_family),
-	};
-
 	if (!netns_allowed())
 		return 77;
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

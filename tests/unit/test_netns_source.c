@@ -123,38 +123,38 @@ static void survive_changes(struct world *w, bool promote, bool pause, uint8_t p
 	shell("grep -q %d /proc/sys/net/ipv4/conf/left/promote_secondaries", promote);
 }
 
-static void test_prefix_24(void **state)
+TEST(prefix_24, world_setup, world_teardown)
 {
 	survive_changes(*state, false, false, 24);
 }
 
-static void test_prefix_24_later(void **state)
+TEST(prefix_24_later, world_setup, world_teardown)
 {
 	survive_changes(*state, false, true, 24);
 }
 
-static void test_prefix_24_promoted(void **state)
+TEST(prefix_24_promoted, world_setup, world_teardown)
 {
 	survive_changes(*state, true, true, 24);
 }
 
-static void test_prefix_32(void **state)
+TEST(prefix_32, world_setup, world_teardown)
 {
 	survive_changes(*state, false, true, 32);
 }
 
-static void test_prefix_open(void **state)
+TEST(prefix_open, world_setup, world_teardown)
 {
 	survive_changes(*state, true, true, 0);
 }
 
-static void test_prefix_16(void **state)
+TEST(prefix_16, world_setup, world_teardown)
 {
 	survive_changes(*state, false, true, 16);
 }
 
 /* The kernel removes a route when its source is gone, be it for a moment. */
-static void test_never_away(void **state)
+TEST(never_away, world_setup, world_teardown)
 {
 	struct world *w = *state;
 
@@ -172,7 +172,7 @@ static void test_never_away(void **state)
 
 /* Where the node has no address of its own in the subnet, ours brings the route, and is the only
  * one that can be the source there. */
-static void test_own_elsewhere(void **state)
+TEST(own_elsewhere, world_setup, world_teardown)
 {
 	struct world *w = *state;
 
@@ -191,7 +191,7 @@ static void test_own_elsewhere(void **state)
 }
 
 /* Of IPv6 it is deprecated, and stays so when its lifetime is renewed. */
-static void test_v6(void **state)
+TEST(v6, world_setup, world_teardown)
 {
 	struct net_fip_config config = config_of("fd00::99");
 	struct world *w = *state;
@@ -222,7 +222,7 @@ static uint64_t cpu_us(void)
 }
 
 /* The most that there can be: the loop goes on meanwhile. */
-static void test_many(void **state)
+TEST(many, world_setup, world_teardown)
 {
 	struct net_fip_config config = config_of("10.0.0.99");
 	struct world *w = *state;
@@ -253,24 +253,9 @@ static void test_many(void **state)
 	       NET_FIPS_MAX, (unsigned long long)all, turns, (unsigned long long)longest);
 }
 
-#define netns_test(f) cmocka_unit_test_setup_teardown(f, world_setup, world_teardown)
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		netns_test(test_prefix_24),
-		netns_test(test_prefix_24_later),
-		netns_test(test_prefix_24_promoted),
-		netns_test(test_prefix_32),
-		netns_test(test_prefix_open),
-		netns_test(test_prefix_16),
-		netns_test(test_never_away),
-		netns_test(test_own_elsewhere),
-		netns_test(test_v6),
-		netns_test(test_many),
-	};
-
 	if (!netns_allowed())
 		return 77;
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

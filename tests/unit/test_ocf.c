@@ -3,16 +3,14 @@
 
 #include "resource/env.h"
 #include "resource/ocf_metadata.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
 
-#include <cmocka.h>
-
-static void test_path(void **state)
+TEST(path)
 {
 	static const struct {
 		const char *agent, *path; /* NULL: refused */
@@ -33,7 +31,6 @@ static void test_path(void **state)
 		{"heartbeat:.hidden", NULL},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		char path[OCF_PATH_SIZE] = "untouched";
 		int r = ocf_path(table[i].agent, path);
@@ -43,11 +40,10 @@ static void test_path(void **state)
 	}
 }
 
-static void test_path_too_long(void **state)
+TEST(path_too_long)
 {
 	char agent[512] = "heartbeat:", path[OCF_PATH_SIZE] = "untouched";
 
-	(void)state;
 	memset(agent + 10, 'x', 300);
 	assert_int_equal(ocf_path(agent, path), -EINVAL);
 	assert_string_equal(path, "untouched");
@@ -63,7 +59,7 @@ static const char *find(char *const *env, const char *name)
 	return NULL;
 }
 
-static void test_environment(void **state)
+TEST(environment)
 {
 	static char ip[] = "ip=10.0.0.9", mask[] = "cidr_netmask=24",
 		    agent[] = "ocf:heartbeat:IPaddr2";
@@ -76,7 +72,6 @@ static void test_environment(void **state)
 		&r, 20000000, NULL,
 		exec_env_new(&(struct exec_context){.group = "web", .resource = "vip"}));
 
-	(void)state;
 	assert_non_null(env);
 	assert_string_equal(find(env, "CLP_GROUPNAME"), "web");
 	assert_string_equal(find(env, "OCF_ROOT"), "/usr/lib/ocf");
@@ -94,23 +89,21 @@ static void test_environment(void **state)
 	assert_null(exec_env_free(env));
 }
 
-static void test_no_parameters(void **state)
+TEST(no_parameters)
 {
 	static char agent[] = "heartbeat:Dummy";
 	struct ocf_own own = {.agent = agent};
 	struct resource_config r = {.name = "d", .own = &own};
 	char **env = ocf_env_new(&r, 1000, NULL, NULL);
 
-	(void)state;
 	assert_non_null(env);
 	assert_string_equal(find(env, "OCF_RESOURCE_TYPE"), "Dummy");
 	assert_string_equal(find(env, "OCF_RESKEY_CRM_meta_timeout"), "1");
 	assert_null(exec_env_free(env));
 }
 
-static void test_exit_codes(void **state)
+TEST(exit_codes)
 {
-	(void)state;
 	assert_string_equal(ocf_exit_to_string(OCF_NOT_RUNNING), "not running");
 	for (int code = 0; code <= OCF_NOT_RUNNING; code++)
 		assert_non_null(ocf_exit_to_string(code));
@@ -131,12 +124,11 @@ static int parse(const char *xml, struct ocf_metadata *ret, char why[EVENT_TEXT_
 	return ocf_metadata_parse(xml, strlen(xml), ret, why);
 }
 
-static void test_metadata(void **state)
+TEST(metadata)
 {
 	static struct ocf_metadata meta;
 	char why[EVENT_TEXT_SIZE] = "";
 
-	(void)state;
 	assert_int_equal(
 		parse(XML("<parameter name=\"ip\" required=\"1\"><content type=\"string\"/>"
 			  "</parameter><parameter name=\"nic\" required=\"1\">"
@@ -166,12 +158,11 @@ static void test_metadata(void **state)
 }
 
 /* As conntrackd: what is only started is what such agents call unpromoted. */
-static void test_metadata_with_roles_only(void **state)
+TEST(metadata_with_roles_only)
 {
 	static struct ocf_metadata meta;
 	char why[EVENT_TEXT_SIZE] = "";
 
-	(void)state;
 	assert_int_equal(
 		parse(XML("", "<action name=\"monitor\" role=\"Unpromoted\" interval=\"20s\"/>"
 			      "<action name=\"monitor\" role=\"Promoted\" interval=\"10s\"/>"),
@@ -182,7 +173,7 @@ static void test_metadata_with_roles_only(void **state)
 	assert_int_equal(meta.looks[0].interval_s, 20);
 }
 
-static void test_metadata_that_is_none(void **state)
+TEST(metadata_that_is_none)
 {
 	static const char *const bad[] = {"",
 					  "usage: x {start|stop}",
@@ -192,7 +183,6 @@ static void test_metadata_that_is_none(void **state)
 					  XML("<parameter/>", "")};
 	static struct ocf_metadata meta;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
 		char why[EVENT_TEXT_SIZE] = "";
 
@@ -204,7 +194,7 @@ static void test_metadata_that_is_none(void **state)
 /* ---- config check ---- */
 
 /* Against the agents of this machine, where they are installed. */
-static void test_inspect(void **state)
+TEST(inspect)
 {
 	static const char text[] =
 		"cluster = { name = \"c\"; };\n"
@@ -227,7 +217,6 @@ static void test_inspect(void **state)
 	struct config *config = NULL;
 	size_t found = 0;
 
-	(void)state;
 	if (access(OCF_FOLDER "/heartbeat/IPaddr2", X_OK) < 0)
 		skip();
 	(void)!mkdir("/run/resource-agents", 0755); /* as at boot, which a container has not had */
@@ -244,21 +233,4 @@ static void test_inspect(void **state)
 	assert_int_equal(found, 3);
 	assert_int_equal(report.n, 3);
 	(void)config_free(config);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_path),
-		cmocka_unit_test(test_path_too_long),
-		cmocka_unit_test(test_environment),
-		cmocka_unit_test(test_no_parameters),
-		cmocka_unit_test(test_exit_codes),
-		cmocka_unit_test(test_metadata),
-		cmocka_unit_test(test_metadata_with_roles_only),
-		cmocka_unit_test(test_metadata_that_is_none),
-		cmocka_unit_test(test_inspect),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,14 +2,12 @@
 /* Values of OCF agents, what a node may believe of them, and who is promoted (docs/roles.md). */
 #include "ocf/call.h"
 #include "ocf/judge.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 /* Nodes are letters here. All have one vote, and are in their first life. */
 static json_t *names(const char *letters)
@@ -47,7 +45,7 @@ static json_t *known_by(const char *letters, int incarnation)
 	return values;
 }
 
-static void test_current(void **)
+TEST(current)
 {
 	static const struct {
 		const char *what, *nodes, *members, *knowing, *last;
@@ -80,7 +78,7 @@ static void test_current(void **)
 	}
 }
 
-static void test_current_by_disk(void **)
+TEST(current_by_disk)
 {
 	_cleanup_json_ json_t *status = status_of("ab", "b", 30), *knowing = names("b");
 	_cleanup_json_ json_t *values = known_by("ab", 1), *restarted = known_by("ab", 2);
@@ -94,7 +92,7 @@ static void test_current_by_disk(void **)
 	assert_false(judge_current(&(struct scene){"db", status, restarted}, knowing));
 }
 
-static void test_still_current(void **)
+TEST(still_current)
 {
 	_cleanup_json_ json_t *same = status_of("ab", "a", 5), *later = status_of("ab", "a", 6);
 	_cleanup_json_ json_t *other = status_of("ab", "b", 5), *values = known_by("a", 1);
@@ -105,7 +103,7 @@ static void test_still_current(void **)
 	assert_false(judge_still_current(&(struct scene){"db", NULL, values}));
 }
 
-static void test_merged(void **)
+TEST(merged)
 {
 	_cleanup_json_ json_t *here = values_new(), *away = values_new(), *word = values_new();
 
@@ -125,7 +123,7 @@ static void test_merged(void **)
 	assert_null(values_get(here, FOREVER("b", "data")));
 }
 
-static void test_fitness(void **)
+TEST(fitness)
 {
 	_cleanup_json_ json_t *status = status_of("abc", "ab", 5), *v = values_new();
 	const struct scene *s = &(struct scene){"db", status, v};
@@ -170,7 +168,7 @@ static void assert_call(enum call_tool tool, const char *line, const char *meant
 	assert_string_equal(got, meant);
 }
 
-static void test_calls(void **)
+TEST(calls)
 {
 	assert_call(CALL_ATTRIBUTE, "-l forever -N a -n s -v LATEST", "= f a s LATEST");
 	assert_call(CALL_ATTRIBUTE, "-N a -n s -G -q", "? f a s -");
@@ -184,15 +182,4 @@ static void test_calls(void **)
 	assert_call(CALL_ATTRIBUTE, "-N a -z -n cpu -v 2", "refused");
 	assert_call(CALL_ATTRIBUTE, "-l never -n s", "refused");
 	assert_call(CALL_UPDATER, "-Q", "refused");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_current), cmocka_unit_test(test_still_current),
-		cmocka_unit_test(test_merged),	cmocka_unit_test(test_fitness),
-		cmocka_unit_test(test_calls),	cmocka_unit_test(test_current_by_disk),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,13 +4,11 @@
 #include "resource/held.h"
 #include "resource/others.h"
 #include "resource/types.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 static const struct config_key keys[] = {
 	RESOURCE_LIMITS(SECONDS(1), SECONDS(9), "3s"),
@@ -137,7 +135,7 @@ static bool looked(void)
 	return true;
 }
 
-static void test_without_an_order(void **)
+TEST(without_an_order, setup, teardown)
 {
 	static const struct {
 		uint8_t result, found;
@@ -159,7 +157,7 @@ static void test_without_an_order(void **)
 	assert_int_equal(f->told, 3); /* that says nothing new */
 }
 
-static void test_not_what_runs_here(void **)
+TEST(not_what_runs_here, setup, teardown)
 {
 	_cleanup_close_ int held = held_open(f->directory);
 
@@ -168,7 +166,7 @@ static void test_not_what_runs_here(void **)
 	assert_false(looked());
 }
 
-static void test_where_it_never_runs(void **)
+TEST(where_it_never_runs, setup, teardown)
 {
 	f->priority = 0;
 	open_resources();
@@ -176,15 +174,4 @@ static void test_where_it_never_runs(void **)
 	f->anywhere = true; /* its name stands for the same thing on all nodes */
 	resources_reload(f->resources, f->config);
 	assert_true(looked());
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_without_an_order, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_not_what_runs_here, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_where_it_never_runs, setup, teardown),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What a node knows of a pair of volumes, beside what is configured. */
 #include "agent/api/pair.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 /* Terms begin anew with each pair: an old one would give the volume to the other site. */
-static void test_next_pair(void **)
+TEST(next_pair)
 {
 	struct api *api = calloc(1, sizeof *api);
 	struct host *host = calloc(1, sizeof *host);
@@ -47,7 +45,7 @@ static void test_next_pair(void **)
 
 /* Another site tells numbers that nothing can follow, or claims a volume that was offered to a
  * third one: it was told of that, too, but not of the key. */
-static void test_liar(void **)
+TEST(liar)
 {
 	struct api *api = calloc(1, sizeof *api);
 	struct host *host = calloc(1, sizeof *host);
@@ -89,7 +87,7 @@ static void test_liar(void **)
 }
 
 /* Who reads of a split has to stop services at once: that needs evidence. */
-static void test_split(void **)
+TEST(split)
 {
 	/* this site was in use when the other one was made the source */
 	const struct pair_own own = {.term = {.number = 1, .source = true}, .alone = true};
@@ -108,7 +106,7 @@ static void test_split(void **)
 }
 
 /* The same, seen by the one that was made the source. */
-static void test_split_there(void **)
+TEST(split_there)
 {
 	const struct pair_own own = {.term = {.number = 2, .source = true}};
 	const struct volume_pair_report report = {.up = true};
@@ -122,13 +120,4 @@ static void test_split_there(void **)
 	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_NONE);
 	live.word.term.number = 2; /* persons have made each of them the source */
 	assert_int_equal(pair_split(&live, &report, &own), PAIR_SPLIT_CERTAIN);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_next_pair), cmocka_unit_test(test_liar),
-		cmocka_unit_test(test_split), cmocka_unit_test(test_split_there)};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

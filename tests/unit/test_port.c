@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Who holds a port: a child of ours does, in both families, and as another user. */
 #include "util/port.h"
+#include "tests/unit/test.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <sched.h>
@@ -92,9 +89,8 @@ static void check(int family, bool tcp, bool all)
 	assert_int_equal(port_find_holder(tcp, &address, &holder), -ENOENT);
 }
 
-static void test_holders(void **state)
+TEST(holders)
 {
-	(void)state;
 	for (int tcp = 0; tcp < 2; tcp++) {
 		check(AF_INET, tcp, false);
 		check(AF_INET, tcp, true);
@@ -102,12 +98,11 @@ static void test_holders(void **state)
 	}
 }
 
-static void test_hidden(void **state)
+TEST(hidden)
 {
 	const struct port_holder holder = {.uid = 4000000000U};
 	char text[PORT_TEXT_SIZE];
 
-	(void)state;
 	port_describe(&holder, text);
 	assert_string_equal(text, "a process of user 4000000000");
 }
@@ -127,12 +122,11 @@ static int look_at_ports(void)
 	return port_needs_root(289) && !port_needs_root(290) ? 0 : 1;
 }
 
-static void test_ports_of_root(void **state)
+TEST(ports_of_root)
 {
 	pid_t pid = fork();
 	int status;
 
-	(void)state;
 	if (pid == 0)
 		_exit(look_at_ports());
 	assert_int_equal(waitpid(pid, &status, 0), pid);
@@ -140,15 +134,4 @@ static void test_ports_of_root(void **state)
 	if (WEXITSTATUS(status) == 77)
 		skip();
 	assert_int_equal(WEXITSTATUS(status), 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_ports_of_root),
-		cmocka_unit_test(test_holders),
-		cmocka_unit_test(test_hidden),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,17 +2,15 @@
 /* The keeper of a PostgreSQL (docs/postgres.md), without a server. */
 #include "postgres/jobs.h"
 #include "postgres/primary.h"
+#include "tests/unit/test.h"
 #include "util/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-
-#include <cmocka.h>
 
 /* ---- rules U21 and U22: a primary, its standby and the cluster, which act in any order ---- */
 
@@ -117,7 +115,7 @@ static void play(struct world *w, unsigned int steps, bool faults)
 	}
 }
 
-static void test_never_less_than_acknowledged(void **)
+TEST(never_less_than_acknowledged)
 {
 	unsigned int joined = 0, went_on = 0;
 
@@ -155,7 +153,7 @@ static void look(struct primary *p, uint64_t ms, uint64_t own, uint64_t theirs)
 						.timeout_us = 3 * USEC_PER_SEC});
 }
 
-static void test_patience(void **)
+TEST(patience)
 {
 	struct primary p;
 
@@ -178,7 +176,7 @@ static void test_patience(void **)
 
 /* ---- rule U24 ---- */
 
-static void test_what_a_standby_needs(void **)
+TEST(what_a_standby_needs)
 {
 	static const struct {
 		enum data_state state;
@@ -236,7 +234,7 @@ static enum data_state state_as(uint32_t id, const char *other)
 	return data.note.state;
 }
 
-static void test_note(void **)
+TEST(note)
 {
 	static const char label[] = "BACKUP FROM: primary\nLABEL: " DATA_LABEL "\n";
 	char folder[] = "/tmp/holdfast-test-XXXXXX", kept[PATH_MAX];
@@ -277,7 +275,7 @@ static void test_note(void **)
 	assert_int_equal(rmdir(folder), 0);
 }
 
-static void test_lines_of_people_stay(void **)
+TEST(lines_of_people_stay)
 {
 	_cleanup_free_ char *first = server_put_block("local all all peer\n", "host a\n");
 	_cleanup_free_ char *above = NULL, *second = NULL;
@@ -291,7 +289,7 @@ static void test_lines_of_people_stay(void **)
 
 /* ---- between agent and keeper ---- */
 
-static void test_messages(void **)
+TEST(messages)
 {
 	const struct postgres_leave leave = {.other = "n2",
 					     .theirs = {"10.0.0.2", "fd00::2"},
@@ -327,18 +325,4 @@ static void test_messages(void **)
 	json_decref(json);
 	assert_int_equal(postgres_receive(agent, &json), -ECONNRESET);
 	assert_true(data_remove(&(struct data){.path = folder}) == 0 && rmdir(folder) == 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_never_less_than_acknowledged),
-		cmocka_unit_test(test_patience),
-		cmocka_unit_test(test_what_a_standby_needs),
-		cmocka_unit_test(test_note),
-		cmocka_unit_test(test_lines_of_people_stay),
-		cmocka_unit_test(test_messages),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* A node that has left in order to be switched off: its power is nobody else's business. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <setjmp.h>
-#include <cmocka.h>
 
 #include "agent/guard/power.h"
 #include "host_world.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 
 #include <stdio.h>
@@ -109,7 +105,7 @@ static bool is_due(const struct fixture *f)
 	return power_deadline(&f->power).us != HA_TIME_NEVER.us;
 }
 
-static void test_tried_again(void **state)
+TEST(tried_again, setup, teardown)
 {
 	struct fixture *f = *state;
 	char good[96];
@@ -134,7 +130,7 @@ static void test_tried_again(void **state)
 }
 
 /* It may have been started again: nobody wants it to go off any more. */
-static void test_not_of_a_node_that_takes_part(void **state)
+TEST(not_of_a_node_that_takes_part, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -142,16 +138,4 @@ static void test_not_of_a_node_that_takes_part(void **state)
 	until_it_has_ended(f);
 	assert_int_equal(last_said(f)->id, EVENT_FINAL_IMPOSSIBLE);
 	assert_false(is_due(f));
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(test_tried_again),
-		TEST(test_not_of_a_node_that_takes_part),
-	};
-
-	return cmocka_run_group_tests_name("power", tests, NULL, NULL);
 }

@@ -1,12 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The codec of probes: vectors made with other programs, and each reason to refuse an answer. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
 
 #include "tests/unit/hb_probe.h"
+#include "tests/unit/test.h"
 
 #define SELF 2
 #define PEER 5
@@ -85,7 +81,7 @@ static void make_answer(uint8_t data[HB_PROBE_BYTES], const struct hb_probe_keys
 }
 
 /* From the authors' reference code, and `openssl mac ... SIPHASH`. */
-static void test_siphash(void **state)
+TEST(siphash)
 {
 	static const struct {
 		uint32_t words;
@@ -98,7 +94,6 @@ static void test_siphash(void **state)
 	uint8_t bytes[104], want[16];
 	__u64 words[13], key[2], mac[2];
 
-	(void)state;
 	for (uint8_t i = 0; i < sizeof bytes; i++)
 		bytes[i] = i;
 	memcpy(words, bytes, sizeof words);
@@ -111,13 +106,12 @@ static void test_siphash(void **state)
 	}
 }
 
-static void test_vectors(void **state)
+TEST(vectors)
 {
 	struct hb_probe_keys keys = derive('1', 0);
 	uint8_t want[HB_PROBE_BYTES], data[HB_PROBE_BYTES];
 	struct probe_answer answer;
 
-	(void)state;
 	unhex(PROBE_HEX, want);
 	hb_probe_encode(&ROUTE, &PROBE, &keys, data);
 	assert_memory_equal(data, want, sizeof want);
@@ -133,13 +127,12 @@ static void test_vectors(void **state)
 }
 
 /* What is not granted is not told of either. */
-static void test_no_grant(void **state)
+TEST(no_grant)
 {
 	struct hb_probe_keys keys = derive('1', 0);
 	struct probe probe = PROBE;
 	uint8_t data[HB_PROBE_BYTES];
 
-	(void)state;
 	probe.grant = probe.outside = false;
 	hb_probe_encode(&ROUTE, &probe, &keys, data);
 	assert_int_equal(data[PROBE_AT_FLAGS], 0);
@@ -147,12 +140,11 @@ static void test_no_grant(void **state)
 	assert_int_equal(probe_get(data, PROBE_AT_LEASE), 0);
 }
 
-static void test_each_bit_counts(void **state)
+TEST(each_bit_counts)
 {
 	struct hb_probe_keys keys = derive('1', 0);
 	uint8_t data[HB_PROBE_BYTES];
 
-	(void)state;
 	make_answer(data, &keys);
 	assert_int_equal(decode(data, sizeof data, &keys), HB_OK);
 	for (size_t bit = 0; bit < 8 * sizeof data; bit++) {
@@ -188,7 +180,7 @@ static enum hb_refusal with_number(enum probe_at at, uint64_t v)
 	return decode(data, sizeof data, &keys);
 }
 
-static void test_refused(void **state)
+TEST(refused)
 {
 	static const enum probe_at numbers[] = {
 		PROBE_AT_INCARNATION,	 PROBE_AT_STAMP,	  PROBE_AT_LEASE_EPOCH,
@@ -196,7 +188,6 @@ static void test_refused(void **state)
 		PROBE_AT_TO_LEASE_EPOCH, PROBE_AT_PROGRESS,	  PROBE_AT_AGE,
 	};
 
-	(void)state;
 	assert_int_equal(with_byte(0, 'h'), HB_REFUSED_MAGIC);
 	assert_int_equal(with_byte(PROBE_AT_VERSION, 2), HB_REFUSED_VERSION);
 	assert_int_equal(with_number(PROBE_AT_CLUSTER, 78), HB_REFUSED_CLUSTER);
@@ -222,22 +213,20 @@ static void test_refused(void **state)
 }
 
 /* Our own probe, sent back to us, is not somebody's probe. */
-static void test_reflected(void **state)
+TEST(reflected)
 {
 	struct hb_probe_keys keys = derive('1', 0);
 	uint8_t data[HB_PROBE_BYTES];
 
-	(void)state;
 	hb_probe_encode(&ROUTE, &PROBE, &keys, data);
 	assert_int_equal(decode(data, sizeof data, &keys), HB_REFUSED_SENDER);
 }
 
-static void test_rotation(void **state)
+TEST(rotation)
 {
 	struct hb_probe_keys old = derive('1', 0), both = derive('2', '1'), new = derive('2', 0);
 	uint8_t data[HB_PROBE_BYTES];
 
-	(void)state;
 	assert_int_equal(both.n, 2);
 	assert_int_equal(both.sign, 0);
 	make_answer(data, &old);
@@ -257,16 +246,4 @@ static void test_rotation(void **state)
 	hb_probe_encode(&ROUTE, &PROBE, &new, data);
 	assert_int_equal(probe_get(data, PROBE_AT_MAC), 0);
 	assert_int_equal(decode(data, sizeof data, &new), HB_REFUSED_KEY);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_siphash),	 cmocka_unit_test(test_vectors),
-		cmocka_unit_test(test_no_grant), cmocka_unit_test(test_each_bit_counts),
-		cmocka_unit_test(test_refused),	 cmocka_unit_test(test_reflected),
-		cmocka_unit_test(test_rotation),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

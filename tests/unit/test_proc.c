@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 
-static void test_results(void **state)
+TEST(results, setup, teardown)
 {
 	static const struct {
 		const char *script;
@@ -34,7 +34,7 @@ static void test_results(void **state)
 	assert_int_equal(proc_jobs_running(f->jobs), 0);
 }
 
-static void test_cannot_execute(void **state)
+TEST(cannot_execute, setup, teardown)
 {
 	struct fixture *f = *state;
 	char *env[] = {NULL}, path[128];
@@ -62,7 +62,7 @@ static void test_cannot_execute(void **state)
 }
 
 /* A start program that leaves a daemon behind has succeeded, and the daemon lives. */
-static void test_daemon_survives(void **state)
+TEST(daemon_survives, setup, teardown)
 {
 	struct fixture *f = *state;
 	pid_t daemon;
@@ -76,7 +76,7 @@ static void test_daemon_survives(void **state)
 }
 
 /* Output never passes through the agent, so a flood of it cannot fill or stop anything. */
-static void test_output_flood(void **state)
+TEST(output_flood, setup, teardown)
 {
 	struct fixture *f = *state;
 	int saved = dup(STDERR_FILENO), null = open("/dev/null", O_WRONLY);
@@ -93,7 +93,7 @@ static void test_output_flood(void **state)
 
 /* Own session, no descriptors but 0 to 2, default signals, root directory, umask, normal
  * scheduling, no pending signal mask. */
-static void test_inherits_nothing(void **state)
+TEST(inherits_nothing, setup, teardown)
 {
 	struct fixture *f = *state;
 	int leak = open("/dev/null", O_RDONLY); /* without O_CLOEXEC on purpose */
@@ -121,7 +121,7 @@ static void test_inherits_nothing(void **state)
 	assert_true(sid == 0 || sid == atoi(content(f, "pid")));
 }
 
-static void test_user(void **state)
+TEST(user, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -137,7 +137,7 @@ static void test_user(void **state)
 }
 
 /* Their files are read by the new process, and only if nobody else can. */
-static void test_secrets(void **state)
+TEST(secrets, setup, teardown)
 {
 	struct fixture *f = *state;
 	char file[128], secret[160], *secrets[] = {secret, NULL};
@@ -167,7 +167,7 @@ static void test_secrets(void **state)
 }
 
 /* Its own reason is told, and a daemon that it leaves can go on writing. */
-static void test_reason(void **state)
+TEST(reason, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct proc_program program = {.mark = "reason:"};
@@ -201,7 +201,7 @@ static void test_reason(void **state)
 	assert_string_equal(f->end.text, "appended");
 }
 
-static void test_many_at_once(void **state)
+TEST(many_at_once, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -215,7 +215,7 @@ static void test_many_at_once(void **state)
 	assert_int_equal(proc_jobs_running(f->jobs), 0);
 }
 
-static void test_too_long(void **state)
+TEST(too_long, setup, teardown)
 {
 	struct fixture *f = *state;
 	char *big = malloc(200000);
@@ -231,7 +231,7 @@ static void test_too_long(void **state)
 }
 
 /* A descriptor that is handed over is the program's standard input, and stays ours too. */
-static void test_input(void **state)
+TEST(input, setup, teardown)
 {
 	struct fixture *f = *state;
 	int fds[2];
@@ -253,7 +253,7 @@ static void test_input(void **state)
 }
 
 /* Its standard output, alone or beside an input; its other messages do not go there. */
-static void test_output(void **state)
+TEST(output, setup, teardown)
 {
 	struct fixture *f = *state;
 	static const char *const expected[] = {"done\n", "hello\ndone\n"};
@@ -293,7 +293,7 @@ static int in_place(int argc, char **argv)
 	return n == 4 && strcmp(line, "text") == 0 && argc == 3 && !argv[3] && !ours ? 7 : 1;
 }
 
-static void test_here(void **state)
+TEST(here, setup, teardown)
 {
 	struct fixture *f = *state;
 	char *argv[] = {(char[]){"x"}, (char[]){"one"}, (char[]){"two"}, NULL};
@@ -318,25 +318,4 @@ static void test_here(void **state)
 	assert_true(f->end.cut);
 	assert_int_equal(f->end.how, PROC_SIGNALLED);
 	assert_int_equal(close(in[0]) | close(in[1]), 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(test_results),
-		TEST(test_cannot_execute),
-		TEST(test_daemon_survives),
-		TEST(test_output_flood),
-		TEST(test_inherits_nothing),
-		TEST(test_user),
-		TEST(test_secrets),
-		TEST(test_reason),
-		TEST(test_many_at_once),
-		TEST(test_too_long),
-		TEST(test_input),
-		TEST(test_output),
-		TEST(test_here),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -28,7 +28,7 @@ static bool has_cgroups(const struct fixture *f)
 }
 
 /* A filter that refuses clone3(2), as containers have: programs must start all the same. */
-static void test_cgroup_refused(void **state)
+TEST(cgroup_refused, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct sock_filter code[] = {
@@ -55,7 +55,7 @@ static void test_cgroup_refused(void **state)
 }
 
 /* Its daemon has left its session, and is found all the same. */
-static void test_cgroup_watched(void **state)
+TEST(cgroup_watched, setup, teardown)
 {
 	struct fixture *f = *state;
 	int watch;
@@ -88,7 +88,7 @@ static void test_cgroup_watched(void **state)
 }
 
 /* As su(1) does by its PAM modules: that is no end. */
-static void test_cgroup_moved(void **state)
+TEST(cgroup_moved, setup, teardown)
 {
 	struct fixture *f = *state;
 	_cleanup_close_ int home = -1, own = -1;
@@ -110,7 +110,7 @@ static void test_cgroup_moved(void **state)
 }
 
 /* As an agent that systemd has started, and a next one by hand; and the reverse. */
-static void test_cgroup_elsewhere(void **state)
+TEST(cgroup_elsewhere, setup, teardown)
 {
 	struct fixture *f = *state;
 	_cleanup_close_ int home = -1, own = -1;
@@ -144,7 +144,7 @@ static void test_cgroup_elsewhere(void **state)
 		assert_int_equal(errno, EBUSY);
 }
 
-static void test_cgroup_cut(void **state)
+TEST(cgroup_cut, setup, teardown)
 {
 	struct fixture *f = *state;
 	int job;
@@ -160,7 +160,7 @@ static void test_cgroup_cut(void **state)
 }
 
 /* What a good stop leaves is ended before it counts; a bad one has stopped nothing. */
-static void test_cgroup_whole(void **state)
+TEST(cgroup_whole, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -179,14 +179,4 @@ static void test_cgroup_whole(void **state)
 	assert_true(run_in(f, "exit 0", true) > 0);
 	wait_answers(f, 4);
 	assert_true(proc_is_good(&f->end) && !f->end.left);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(test_cgroup_refused),   TEST(test_cgroup_watched), TEST(test_cgroup_moved),
-		TEST(test_cgroup_elsewhere), TEST(test_cgroup_cut),	TEST(test_cgroup_whole),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@ static void wait_dead(pid_t pid)
 }
 
 /* The child, its child in the background, and a third one that ignores SIGTERM. */
-static void test_timeout_kills_group(void **state)
+TEST(timeout_kills_group, setup, teardown)
 {
 	struct fixture *f = *state;
 	pid_t grandchild, stubborn;
@@ -40,7 +40,7 @@ static void test_timeout_kills_group(void **state)
 }
 
 /* SIGTERM comes first: a program may clean up within the grace. */
-static void test_term_first(void **state)
+TEST(term_first, setup, teardown)
 {
 	struct fixture *f = *state;
 	int job = run(f, "trap 'echo x >$D/term; exit 0' TERM; echo >$D/ready; "
@@ -54,7 +54,7 @@ static void test_term_first(void **state)
 }
 
 /* The leader ignores SIGTERM: SIGKILL follows after the grace. */
-static void test_kill_after_grace(void **state)
+TEST(kill_after_grace, setup, teardown)
 {
 	struct fixture *f = *state;
 	int job = run(f, "trap '' TERM; echo >$D/ready; while :; do sleep 0.01; done");
@@ -69,7 +69,7 @@ static void test_kill_after_grace(void **state)
 }
 
 /* Its time is over: nobody has to end it. */
-static void test_limit(void **state)
+TEST(limit, setup, teardown)
 {
 	struct fixture *f = *state;
 	char *argv[] = {(char[]){"/bin/sleep"}, (char[]){"1000"}, NULL};
@@ -120,7 +120,7 @@ static pid_t find_helper(void)
 }
 
 /* Its programs count as failed, for they may be running; the next one gets a new helper. */
-static void test_helper_dies(void **state)
+TEST(helper_dies, setup, teardown)
 {
 	struct fixture *f = *state;
 	pid_t helper = find_helper(), program;
@@ -142,7 +142,7 @@ static void test_helper_dies(void **state)
 }
 
 /* With the agent its helper ends, and what it was still running. */
-static void test_agent_ends(void **state)
+TEST(agent_ends, setup, teardown)
 {
 	struct fixture *f = *state;
 	pid_t helper = find_helper(), program;
@@ -156,7 +156,7 @@ static void test_agent_ends(void **state)
 	assert_int_equal(f->answers, 0);
 }
 
-static void test_outlives_agent(void **state)
+TEST(outlives_agent, setup, teardown)
 {
 	struct fixture *f = *state;
 	pid_t helper = find_helper(), program;
@@ -171,7 +171,7 @@ static void test_outlives_agent(void **state)
 }
 
 /* What has left its group for a session of its own is found by its parents. */
-static void test_kill_tree(void **state)
+TEST(kill_tree, setup, teardown)
 {
 	struct fixture *f = *state;
 	pid_t away;
@@ -182,16 +182,4 @@ static void test_kill_tree(void **state)
 	assert_true(alive(away));
 	proc_kill_tree(find_helper());
 	wait_dead(away);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(test_timeout_kills_group), TEST(test_term_first),
-		TEST(test_kill_after_grace),	TEST(test_limit),
-		TEST(test_helper_dies),		TEST(test_agent_ends),
-		TEST(test_outlives_agent),	TEST(test_kill_tree),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

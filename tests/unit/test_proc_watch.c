@@ -23,7 +23,7 @@ static void watch_shell(struct proc_watch *watch, const char *script, struct pro
 	assert_true(watch->pidfd < 0 && watch->output < 0);
 }
 
-static void test_watch(void **state)
+TEST(watch)
 {
 	static const struct {
 		const char *script;
@@ -42,7 +42,6 @@ static void test_watch(void **state)
 		{"yes", PROC_SIGNALLED, 9, true, "killed, because it printed too much", NULL},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		char data[8];
 		struct proc_output output = {.data = data, .size = sizeof data, .most = 100000};
@@ -61,14 +60,13 @@ static void test_watch(void **state)
 }
 
 /* Several at once, by a process that polls; one is ended by hand. */
-static void test_watch_serve(void **state)
+TEST(watch_serve)
 {
 	char *argv[] = {(char[]){"/bin/sleep"}, (char[]){"1000"}, NULL};
 	const struct proc_program program = {.argv = argv},
 				  none = {.argv = (char *[]){(char[]){"/none"}, NULL}};
 	struct proc_watch a, b;
 
-	(void)state;
 	proc_watch_start(&a, &program, NULL);
 	proc_watch_start(&b, &none, NULL);
 	proc_watch_serve(&a);
@@ -95,12 +93,11 @@ static _Noreturn void fork_and_end(const struct proc_program *program, int outpu
 	program_become(program, parent, fds, open("/dev/null", O_WRONLY | O_CLOEXEC));
 }
 
-static void test_orphan(void **state)
+TEST(orphan)
 {
 	char *argv[] = {(char[]){"/bin/echo"}, (char[]){"ran"}, NULL};
 	struct proc_program program = {.argv = argv};
 
-	(void)state;
 	for (int i = 0; i < 2; i++) {
 		char got[8];
 		int fds[2];
@@ -142,14 +139,13 @@ static void tell(int fd, void *userdata)
 	_exit(recv(fd, &end, 1, 0) == 0 ? 0 : 3); /* until its parent closes the socket */
 }
 
-static void test_fork(void **state)
+TEST(fork)
 {
 	int fds[2] = {open("/dev/null", O_RDONLY), open("/dev/null", O_RDONLY)}, fd, status;
 	struct pollfd news = {.events = POLLIN};
 	struct told told;
 	pid_t pid;
 
-	(void)state;
 	(void)umask(077);
 	pid = proc_fork(&(struct proc_child){.name = "a-child",
 					     .run = tell,
@@ -174,7 +170,7 @@ static void test_fork(void **state)
 }
 
 /* Programs of the system, found by PATH. */
-static void test_run(void **state)
+TEST(run)
 {
 	static const struct {
 		const char *argv[4];
@@ -188,7 +184,6 @@ static void test_run(void **state)
 	};
 	char path[PATH_MAX];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		const struct proc_program program = {.argv = (char *const *)(uintptr_t)rows[i].argv,
 						     .limit_us = 300 * USEC_PER_MSEC};
@@ -199,25 +194,13 @@ static void test_run(void **state)
 }
 
 /* A disk that stays in use, though no process is found: it is the kernel. */
-static void test_users(void **state)
+TEST(users)
 {
 	struct proc_users users = {
 		.device = makedev(4000, 1), .of = PROC_USERS_OF_DEVICE, .urgent = true};
 	int rounds = 0;
 
-	(void)state;
 	while (proc_users_press(&users))
 		assert_true(++rounds < 100);
 	assert_true(users.n == 0 && !users.names[0]);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_watch),  cmocka_unit_test(test_watch_serve),
-		cmocka_unit_test(test_orphan), cmocka_unit_test(test_fork),
-		cmocka_unit_test(test_run),    cmocka_unit_test(test_users),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Our own programs, and what is told to who may not run them. */
 #include "util/program.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 /* As the gateway does: started by root, and a stranger from then on. */
 static int be_a_stranger(void)
@@ -23,13 +21,12 @@ static int be_a_stranger(void)
 	return 0;
 }
 
-static void test_closed_folder(void **state)
+TEST(closed_folder)
 {
 	char folder[] = "/tmp/hf-program-XXXXXX", command[PATH_MAX], said[PATH_MAX] = "",
 	     wanted[200];
 	FILE *f;
 
-	(void)state;
 	if (getuid() != 0)
 		skip();
 	assert_non_null(mkdtemp(folder)); /* mode 0700, as root's home */
@@ -48,22 +45,16 @@ static void test_closed_folder(void **state)
 	assert_string_equal(said, wanted);
 }
 
-static void test_missing(void **state)
+TEST(missing)
 {
 	char path[PATH_MAX], reason[PROGRAM_REASON_SIZE];
 
-	(void)state;
 	assert_int_equal(program_find("no-such-program", path), -ENOENT);
 	assert_string_equal(program_reason(-ENOENT, reason), "No such file or directory");
 }
 
 int main(int argc, char **argv)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_closed_folder),
-		cmocka_unit_test(test_missing),
-	};
-
 	(void)argv;
-	return argc > 1 ? be_a_stranger() : cmocka_run_group_tests(tests, NULL, NULL);
+	return argc > 1 ? be_a_stranger() : tests_run(NULL, NULL);
 }

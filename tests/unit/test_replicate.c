@@ -4,11 +4,8 @@
 #include "store/internal.h"
 
 #include "include/hb.h"
+#include "tests/unit/test.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <endian.h>
 #include <errno.h>
 #include <string.h>
@@ -250,11 +247,10 @@ static void check_journal(const struct node *node)
 	}
 }
 
-static void test_converge(void **state)
+TEST(converge)
 {
 	static const unsigned int losses[] = {0, 10, 30, 60};
 
-	(void)state;
 	for (size_t l = 0; l < sizeof losses / sizeof losses[0]; l++) {
 		struct world *w = world_new(losses[l], RECORDS_MAX);
 		unsigned int seconds = 0;
@@ -278,11 +274,10 @@ static void test_converge(void **state)
 }
 
 /* While a cluster is being upgraded all the same comes to all. */
-static void test_old_version(void **state)
+TEST(old_version)
 {
 	struct world *w = world_new(10, RECORDS_MAX);
 
-	(void)state;
 	w->nodes[1].old = true;
 	for (unsigned int i = 0; i < 100; i++) {
 		happen(w, (uint8_t)(i % N), i);
@@ -304,11 +299,10 @@ static void test_old_version(void **state)
 }
 
 /* Most of a record is zeros: many go in one datagram. */
-static void test_few_datagrams(void **state)
+TEST(few_datagrams)
 {
 	struct world *w = world_new(0, RECORDS_MAX);
 
-	(void)state;
 	run(w, 3 * USEC_PER_SEC);
 	w->sent_blobs = 0;
 	for (unsigned int i = 0; i < 100; i++)
@@ -321,11 +315,10 @@ static void test_few_datagrams(void **state)
 }
 
 /* Without loss the peers have an event within milliseconds, not at the next gossip. */
-static void test_prompt(void **state)
+TEST(prompt)
 {
 	struct world *w = world_new(0, RECORDS_MAX);
 
-	(void)state;
 	run(w, 3 * USEC_PER_SEC);
 	happen(w, 2, 1);
 	run(w, 50000);
@@ -345,11 +338,10 @@ static void set_down(struct world *w, uint8_t id, bool down)
 }
 
 /* Node 0 told node 1 only, then died: node 1 tells the others. */
-static void test_dead_origin(void **state)
+TEST(dead_origin)
 {
 	struct world *w = world_new(0, RECORDS_MAX);
 
-	(void)state;
 	set_down(w, 2, true);
 	set_down(w, 3, true);
 	run(w, 2 * USEC_PER_SEC);
@@ -370,11 +362,10 @@ static void test_dead_origin(void **state)
 }
 
 /* A link between two nodes is dead while everybody hears everybody else: a third one helps. */
-static void test_detour(void **state)
+TEST(detour)
 {
 	struct world *w = world_new(0, RECORDS_MAX);
 
-	(void)state;
 	replicate_peer(w->nodes[0].re, 1, false);
 	replicate_peer(w->nodes[1].re, 0, false);
 	run(w, 2 * USEC_PER_SEC);
@@ -385,11 +376,10 @@ static void test_detour(void **state)
 }
 
 /* After a long absence only what is still in the ring comes. */
-static void test_ring_overtaken(void **state)
+TEST(ring_overtaken)
 {
 	struct world *w = world_new(0, 100);
 
-	(void)state;
 	happen(w, 0, 1);
 	run(w, 2 * USEC_PER_SEC);
 	set_down(w, 3, true);
@@ -405,12 +395,11 @@ static void test_ring_overtaken(void **state)
 }
 
 /* A long history comes in bounded portions and does not flood. */
-static void test_pace(void **state)
+TEST(pace)
 {
 	struct world *w = world_new(0, RECORDS_MAX);
 	size_t before;
 
-	(void)state;
 	set_down(w, 3, true);
 	run(w, USEC_PER_SEC);
 	for (unsigned int i = 1; i <= 1000; i++)
@@ -431,11 +420,10 @@ static void test_pace(void **state)
 }
 
 /* Nothing is known of a peer before its first gossip: nothing is sent blindly. */
-static void test_idle_is_quiet(void **state)
+TEST(idle_is_quiet)
 {
 	struct world *w = world_new(0, RECORDS_MAX);
 
-	(void)state;
 	happen(w, 0, 1);
 	run(w, 5 * USEC_PER_SEC);
 	w->sent_blobs = 0;
@@ -463,7 +451,7 @@ static void count(void *userdata, uint8_t peer, const void *, size_t)
 
 /* Each node of many that start together has hundreds of events in a second: they go out together,
  * and who gets a few answers none of them to everybody. */
-static void test_crowd(void **state)
+TEST(crowd)
 {
 	struct world *w = world_new(0, RECORDS_MAX);
 	struct node *node = &w->nodes[0];
@@ -476,7 +464,6 @@ static void test_crowd(void **state)
 	};
 	uint8_t gossip[3 + 8 * CROWD] = {1, 1, CROWD};
 
-	(void)state;
 	replicate_free(node->re);
 	assert_int_equal(replicate_new(&config, w->now, &node->re), 0);
 	for (unsigned int i = 0; i < 200; i++) {
@@ -499,11 +486,10 @@ static void test_crowd(void **state)
 	world_free(w);
 }
 
-static void test_lost_own_events(void **state)
+TEST(lost_own_events)
 {
 	struct world *w = world_new(0, RECORDS_MAX);
 
-	(void)state;
 	for (unsigned int i = 1; i <= 10; i++)
 		happen(w, 0, i);
 	run(w, 2 * USEC_PER_SEC);
@@ -517,14 +503,13 @@ static void test_lost_own_events(void **state)
 	world_free(w);
 }
 
-static void test_malformed(void **state)
+TEST(malformed)
 {
 	struct world *w = world_new(0, RECORDS_MAX);
 	struct replicate *re = w->nodes[1].re;
 	uint8_t blob[HB_BLOB_MAX];
 	struct packet good = {0};
 
-	(void)state;
 	run(w, 2 * USEC_PER_SEC);
 	happen(w, 0, 1);
 	happen(w, 0, 2);
@@ -621,25 +606,9 @@ static uint64_t most_looked_at(uint32_t capacity)
 	return most;
 }
 
-static void test_turn_is_bounded(void **state)
+TEST(turn_is_bounded)
 {
-	(void)state;
 	/* each record that is sent costs the halving of the ring and one or two blocks of it */
 	assert_in_range(most_looked_at(8192), 1, 2000);
 	assert_in_range(most_looked_at(1 << 18), 1, 2000);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_converge),	cmocka_unit_test(test_old_version),
-		cmocka_unit_test(test_few_datagrams),	cmocka_unit_test(test_prompt),
-		cmocka_unit_test(test_dead_origin),	cmocka_unit_test(test_detour),
-		cmocka_unit_test(test_ring_overtaken),	cmocka_unit_test(test_pace),
-		cmocka_unit_test(test_idle_is_quiet),	cmocka_unit_test(test_crowd),
-		cmocka_unit_test(test_lost_own_events), cmocka_unit_test(test_malformed),
-		cmocka_unit_test(test_turn_is_bounded),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

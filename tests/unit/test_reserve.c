@@ -2,14 +2,12 @@
 /* Who can write to a disk (docs/disk.md, E1 to E12), while any command goes wrong. */
 #include "include/reserve.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "scsi_target.h"
+#include "tests/unit/test.h"
 
 #define COMMANDS 40 /* more than any of it takes */
 
@@ -70,9 +68,8 @@ static int setup(void **state)
 	return 0;
 }
 
-static void test_one_node(void **state)
+TEST(one_node, setup)
 {
-	(void)state;
 	assert_int_equal(look(0), RESERVE_TAKEN);
 	assert_non_null(strstr(why, "reservation is gone"));
 	assert_int_equal(take(0, 7), RESERVE_DONE);
@@ -88,9 +85,8 @@ static void test_one_node(void **state)
 }
 
 /* Who was cut off finds out, and does not take it back: the cluster has gone on without it. */
-static void test_taken_over(void **state)
+TEST(taken_over, setup)
 {
-	(void)state;
 	assert_int_equal(take(0, 7), RESERVE_DONE);
 	assert_int_equal(take(1, 8), RESERVE_DONE);
 	assert_true(has_it(1));
@@ -106,11 +102,10 @@ static void test_taken_over(void **state)
 
 /* A disk that is not reached has not said that the reservation is gone, nor that somebody is cut
  * off. */
-static void test_out_of_reach(void **state)
+TEST(out_of_reach, setup)
 {
 	struct reserve_node n;
 
-	(void)state;
 	assert_int_equal(take(0, 7), RESERVE_DONE);
 	target.away = true;
 	assert_int_equal(look(0), RESERVE_FAILED);
@@ -124,11 +119,10 @@ static void test_out_of_reach(void **state)
 }
 
 /* Epochs are compared as serial numbers; whoever is off has no say. */
-static void test_whose_key(void **state)
+TEST(whose_key, setup)
 {
 	struct reserve_node n;
 
-	(void)state;
 	assert_int_equal(take(0, UINT32_MAX), RESERVE_DONE);
 	assert_int_equal(take(1, UINT32_MAX - 1), RESERVE_TAKEN);
 	assert_int_equal(take(1, 3), RESERVE_DONE);
@@ -147,11 +141,10 @@ static void test_whose_key(void **state)
 }
 
 /* Whatever length an answer claims, nothing is read beyond it. */
-static void test_nonsense(void **state)
+TEST(nonsense, setup)
 {
 	static const uint32_t lengths[] = {1, 7, 15, 17, 8000, 8001, 65536, UINT32_MAX};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof lengths / sizeof *lengths; i++) {
 		target_reset();
 		target.length = lengths[i];
@@ -161,9 +154,8 @@ static void test_nonsense(void **state)
 }
 
 /* It is told before the failover that would need it. */
-static void test_unable(void **state)
+TEST(unable, setup)
 {
-	(void)state;
 	assert_int_equal(reserve_test(&disk, why), RESERVE_DONE);
 	target.gentle = true;
 	assert_int_equal(reserve_test(&disk, why), RESERVE_FAILED);
@@ -174,9 +166,8 @@ static void test_unable(void **state)
 
 /* Whatever goes wrong with one command: nobody is told that he has it who has not, and it is
  * overcome, but for an answer to a question that is an error of the disk. */
-static void test_each_command_fails(void **state)
+TEST(each_command_fails, setup)
 {
-	(void)state;
 	for (int fault = FAULT_NONE; fault < FAULT_COUNT_; fault++)
 		for (unsigned int at = 1; at < COMMANDS; at++) {
 			enum reserve_result result;
@@ -193,11 +184,10 @@ static void test_each_command_fails(void **state)
 		}
 }
 
-static void test_all_orders_fail(void **state)
+TEST(all_orders_fail, setup)
 {
 	static const bool overcome[FAULT_COUNT_] = {[FAULT_DONE_BUT_ERROR] = true};
 
-	(void)state;
 	for (int fault = FAULT_DONE_BUT_ERROR; fault < FAULT_FORGETS; fault++) {
 		target_reset();
 		target.from = 1;
@@ -232,9 +222,8 @@ static void take_in_between(void *userdata)
 
 /* A node that was paused in the middle of it does not take the disk from who was given it since;
  * nor does one that comes too late take it from who is in the middle of it. */
-static void test_two_at_once(void **state)
+TEST(two_at_once, setup)
 {
-	(void)state;
 	for (unsigned int at = 1; at < COMMANDS; at++)
 		for (uint32_t epoch = 8; epoch <= 10; epoch += 2) {
 			struct other other = {.host = 2, .epoch = epoch};
@@ -286,9 +275,8 @@ static bool can_write(int i, const char *victim)
 	return result == RESERVE_TAKEN;
 }
 
-static void test_fencing(void **state)
+TEST(fencing, setup)
 {
-	(void)state;
 	assert_true(can_write(0, "n2")); /* everybody can */
 	assert_int_equal(join(0), RESERVE_DONE);
 	assert_int_equal(join(1), RESERVE_DONE);
@@ -306,9 +294,8 @@ static void test_fencing(void **state)
 }
 
 /* Beside resources that have the disk for themselves. */
-static void test_fencing_an_owner(void **state)
+TEST(fencing_an_owner, setup)
 {
-	(void)state;
 	assert_int_equal(take(0, 7), RESERVE_DONE);
 	assert_int_equal(join(1), RESERVE_TAKEN);
 	assert_string_equal(why, "n1 has the disk for itself");
@@ -322,9 +309,8 @@ static void test_fencing_an_owner(void **state)
 	assert_true(has_it(2));
 }
 
-static void test_fencing_faults(void **state)
+TEST(fencing_faults, setup)
 {
-	(void)state;
 	for (int fault = FAULT_NONE; fault < FAULT_COUNT_; fault++)
 		for (unsigned int at = 1; at < COMMANDS; at++) {
 			enum reserve_result result;
@@ -344,38 +330,14 @@ static void test_fencing_faults(void **state)
 
 /* ---- keys ---- */
 
-static void test_names(void **state)
+TEST(names, setup)
 {
 	char a[8], b[8];
 
-	(void)state;
 	for (int i = 1; i <= 32; i++)
 		for (int k = 1; k < i; k++) {
 			snprintf(a, sizeof a, "n%d", i);
 			snprintf(b, sizeof b, "n%d", k);
 			assert_int_not_equal(reserve_name_bits(a), reserve_name_bits(b));
 		}
-}
-
-#define TEST(name) cmocka_unit_test_setup(test_##name, setup)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(one_node),
-		TEST(taken_over),
-		TEST(out_of_reach),
-		TEST(whose_key),
-		TEST(unable),
-		TEST(nonsense),
-		TEST(each_command_fails),
-		TEST(all_orders_fail),
-		TEST(two_at_once),
-		TEST(fencing),
-		TEST(fencing_an_owner),
-		TEST(fencing_faults),
-		TEST(names),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

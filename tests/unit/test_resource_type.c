@@ -7,14 +7,12 @@
 #include "include/resource.h"
 #include "resource/held.h"
 #include "resource/types.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 /* ---- the toy ---- */
 
@@ -185,7 +183,7 @@ static struct config *load(const char *text)
 	return config;
 }
 
-static void test_refused(void **state)
+TEST(refused)
 {
 	static const struct {
 		const char *keys, *why;
@@ -201,7 +199,6 @@ static void test_refused(void **state)
 		{"colour = \"red\"; size = 9;", "resource \"t\": no toy is so big and red"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		static struct config_report report;
 		struct config *config = NULL;
@@ -216,12 +213,11 @@ static void test_refused(void **state)
 	}
 }
 
-static void test_printed_back(void **state)
+TEST(printed_back)
 {
 	struct config *config = load(ONE("colour = \"red\"; friends = [ \"a\", \"b\" ];")), *again;
 	char *text = config_print(config), *more, ret[RESOURCE_NEED_SIZE];
 
-	(void)state;
 	assert_non_null(strstr(text, "\t\t\t\ttype = \"toy\";\n"));
 	assert_non_null(strstr(text, "\t\t\t\tcolour = \"red\";\n"
 				     "\t\t\t\tfriends = [ \"a\", \"b\" ];\n"
@@ -239,7 +235,7 @@ static void test_printed_back(void **state)
 	(void)config_free(again);
 }
 
-static void test_compared(void **state)
+TEST(compared)
 {
 	struct config *from = load(ONE("colour = \"red\"; size = 2;"));
 	struct config *to = load(ONE("colour = \"blue\"; friends = \"a\"; size = 2;"));
@@ -247,7 +243,6 @@ static void test_compared(void **state)
 	char *text = config_differences(from, to);
 	uint8_t affected[GROUPS_MAX / 8];
 
-	(void)state;
 	assert_string_equal(text, "resource t of group g: colour: \"red\" -> \"blue\"\n"
 				  "resource t of group g: friends: [ \"a\" ] added\n");
 	config_affected(from, to, affected);
@@ -378,7 +373,7 @@ static void assert_answer(struct fixture *f, uint32_t operation, uint8_t result,
 	assert_string_equal(f->text, text);
 }
 
-static void test_start_and_stop(void **state)
+TEST(start_and_stop, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -408,7 +403,7 @@ static void test_start_and_stop(void **state)
 	assert_false(resources_leftovers(f->resources)[1]);
 }
 
-static void test_failures(void **state)
+TEST(failures, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -435,7 +430,7 @@ static void test_failures(void **state)
 }
 
 /* What its next owner cuts off may go on here. */
-static void test_lets_go(void **state)
+TEST(lets_go, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -452,7 +447,7 @@ static void test_lets_go(void **state)
 		      "not completely, which harms no other node: it plays for ever");
 }
 
-static void test_ends(void **state)
+TEST(ends)
 {
 	static const struct {
 		struct proc_end end;
@@ -465,12 +460,11 @@ static void test_ends(void **state)
 		{{.how = PROC_STUCK, .cut = true}, RESOURCE_RESULT_TIMEOUT},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
 		assert_int_equal(resource_result_of(&rows[i].end), rows[i].result);
 }
 
-static void test_lost(void **state)
+TEST(lost, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -493,7 +487,7 @@ static void test_lost(void **state)
 }
 
 /* What its program has mended, for one. */
-static void test_success_says(void **state)
+TEST(success_says, setup, teardown)
 {
 	struct fixture *f = *state;
 	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"},
@@ -511,7 +505,7 @@ static void test_success_says(void **state)
 }
 
 /* Only what a program answers says that it is gone. */
-static void test_look_in_doubt(void **state)
+TEST(look_in_doubt, setup, teardown)
 {
 	static const struct {
 		const char *path, *script;
@@ -542,7 +536,7 @@ static void test_look_in_doubt(void **state)
 }
 
 /* However often it is looked at: each watch takes descriptors for as long as the resource runs. */
-static void test_watched_once(void **state)
+TEST(watched_once, setup, teardown)
 {
 	struct fixture *f = *state;
 	_cleanup_close_ int held = held_open(f->directory);
@@ -559,7 +553,7 @@ static void test_watched_once(void **state)
 }
 
 /* What a resource had stays with it when its index becomes another one. */
-static void test_reload(void **state)
+TEST(reload, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct config *config = load(HEAD "resources = ( " TOY("b", "colour = \"blue\";") ", " TOY(
@@ -584,7 +578,7 @@ static void instance(uint16_t resource, struct instance_facts *ret, void *userda
 }
 
 /* It runs without an order, which only promotes it, and the next agent goes on with it. */
-static void test_everywhere(void **state)
+TEST(everywhere, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -647,7 +641,7 @@ static void await_tending(struct fixture *f)
 }
 
 /* Rule G48. */
-static void test_tended(void **state)
+TEST(tended, setup, teardown)
 {
 	static struct resource_type tended;
 	struct fixture *f = *state;
@@ -685,26 +679,4 @@ static void test_tended(void **state)
 		assert_true(sd_event_run(f->loop, UINT64_MAX) >= 0);
 	assert_answer(f, 5, RESOURCE_RESULT_OK, "");
 	f->config->resources[1].type = &toy;
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_refused),
-		cmocka_unit_test(test_printed_back),
-		cmocka_unit_test(test_compared),
-		cmocka_unit_test(test_ends),
-		cmocka_unit_test_setup_teardown(test_start_and_stop, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_failures, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_lets_go, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_lost, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_success_says, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_look_in_doubt, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_watched_once, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_reload, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_everywhere, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_tended, setup, teardown),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The certificate of the REST gateway: made once, kept, never replaced; or the user's own. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "rest/certificate.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/log.h"
@@ -103,7 +100,7 @@ static void expect_mode(const char *path, mode_t mode)
 	assert_int_equal(st.st_mode & 07777, mode);
 }
 
-static void test_made(void **state)
+TEST(made)
 {
 	struct rest_config config = made("made");
 	struct certificate first = expect(&config, 0, "its SHA-256 fingerprint is "), second;
@@ -112,7 +109,6 @@ static void test_made(void **state)
 	unsigned int verdict = 1;
 	time_t now = time(NULL);
 
-	(void)state;
 	expect_mode(in_folder("made"), 0700);
 	expect_mode(in_folder("made/key.pem"), 0600);
 	assert_int_equal(gethostname(host, sizeof host - 1), 0);
@@ -136,19 +132,18 @@ static void test_made(void **state)
 }
 
 /* The first start of a machine without a clock. */
-static void test_clock_of_2014(void **state)
+TEST(clock_of_2014)
 {
 	const time_t now = 1388534400, built = 1766400000, day = 24 * 3600;
 	time_t from, until;
 
-	(void)state;
 	certificate_dates(now, built, &from, &until);
 	assert_true(from < now && until > built + 3600 * day);
 	certificate_dates(built + day, built, &from, &until);
 	assert_true(from < built + day && until > built + 3600 * day);
 }
 
-static void test_made_damaged(void **state)
+TEST(made_damaged)
 {
 	struct rest_config config = made("damaged");
 	struct certificate c = expect(&config, 0, "fingerprint"), other;
@@ -156,7 +151,6 @@ static void test_made_damaged(void **state)
 	char *certificate = strdup(in_folder("damaged/certificate.pem"));
 	char *key = strdup(in_folder("damaged/key.pem"));
 
-	(void)state;
 	put(certificate, "");
 	expect_error(&config, -EBADMSG, remove_it);
 	put(certificate, "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
@@ -178,11 +172,10 @@ static void test_made_damaged(void **state)
 	free(key);
 }
 
-static void test_no_folder(void **state)
+TEST(no_folder)
 {
 	struct rest_config config = made("none/deeper");
 
-	(void)state;
 	expect_error(&config, -ENOENT, "cannot make a certificate in ");
 }
 
@@ -205,14 +198,13 @@ static void write_dated(const char *path, const struct certificate *c, time_t fr
 	gnutls_x509_privkey_deinit(key);
 }
 
-static void test_given(void **state)
+TEST(given)
 {
 	struct rest_config a = made("a"), given = {0}, b;
 	struct certificate of_a = expect(&a, 0, "fingerprint"), of_b, c;
 	char certificate[128], key[128];
 	time_t now = time(NULL);
 
-	(void)state;
 	b = made("b");
 	of_b = expect(&b, 0, "fingerprint");
 	snprintf(certificate, sizeof certificate, "%s", in_folder("own.crt"));
@@ -267,15 +259,9 @@ static int teardown(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_made),	     cmocka_unit_test(test_clock_of_2014),
-		cmocka_unit_test(test_made_damaged), cmocka_unit_test(test_no_folder),
-		cmocka_unit_test(test_given),
-	};
-
 	if (geteuid() != 0) {
 		fprintf(stderr, "SKIPPED: only root's keys are safe\n");
 		return 77;
 	}
-	return cmocka_run_group_tests(tests, setup, teardown);
+	return tests_run(setup, teardown);
 }

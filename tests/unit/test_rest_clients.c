@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Clients of other products through the whole gateway, with the program that understands them. What
  * real ones say is in tests/rest/dialects.py. */
-#include <setjmp.h>
 #include <stdarg.h>
 
 #include "tests/unit/rest_gateway.h"
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #define LOGIN	"Authorization: Basic dXNlcjpwYXNzd29yZA==\r\nConnection: close\r\n"
 #define LENGTH	"Content-Length: %zu\r\n\r\n%s"
@@ -23,7 +21,7 @@ static void expect(const char *request, const char *part)
 	expect_nothing_left();
 }
 
-static void test_element(void **state)
+TEST(element)
 {
 	static const char *const cases[][2] = {
 		{"{\"method\":\"ListVolumes\",\"id\":\"a\"}", "\"id\":\"a\""},
@@ -40,14 +38,13 @@ static void test_element(void **state)
 	};
 	char request[1024];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		(void)snprintf(request, sizeof request, ELEMENT, strlen(cases[i][0]), cases[i][0]);
 		expect(request, cases[i][1]);
 	}
 }
 
-static void test_manager(void **state)
+TEST(manager)
 {
 	static const char *const cases[][4] = {
 		{"GET", "ldevs?count=1", "", "\"label\":\"UUID-1\""},
@@ -63,7 +60,6 @@ static void test_manager(void **state)
 	};
 	char request[1024];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		(void)snprintf(request, sizeof request, MANAGER, cases[i][0], cases[i][1],
 			       strlen(cases[i][2]), cases[i][2]);
@@ -73,11 +69,6 @@ static void test_manager(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_element),
-		cmocka_unit_test(test_manager),
-	};
-
 	start_gateway();
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

@@ -1,13 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* holdfast-rest.conf: what is accepted, what is said about the rest; and the manual, the example
  * and the key table say the same. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "include/config_key.h"
 #include "rest/config.h"
+#include "tests/unit/test.h"
 #include "util/file.h"
 #include "util/parse.h"
 
@@ -44,7 +41,7 @@ static int parse(const char *text, struct rest_config **ret, char **ret_said)
 	return r;
 }
 
-static void test_good(void **state)
+TEST(good)
 {
 	static const struct {
 		const char *text, *shown;
@@ -76,7 +73,6 @@ static void test_good(void **state)
 		{"connections = 4096 # the last line has no end", "connections = 4096;"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct rest_config *config = NULL, *again = NULL;
 		char *said = NULL, *shown, *second;
@@ -99,12 +95,11 @@ static void test_good(void **state)
 	}
 }
 
-static void test_fields(void **state)
+TEST(fields)
 {
 	struct rest_config *c = NULL;
 	char *said = NULL;
 
-	(void)state;
 	assert_int_equal(parse("scheme = \"http\"; api_version = \"1.2\"; lockout_time = \"2s\"; "
 			       "operate_groups = [ \"a\", \"b\" ];",
 			       &c, &said),
@@ -120,7 +115,7 @@ static void test_fields(void **state)
 	free(said);
 }
 
-static void test_bad(void **state)
+TEST(bad)
 {
 	static const struct {
 		const char *text, *said;
@@ -168,7 +163,6 @@ static void test_bad(void **state)
 		 "t: error: gateway: key is given without certificate: "},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct rest_config *config = NULL;
 		char *said = NULL;
@@ -215,12 +209,11 @@ static void expect_file(const char *name, int result, const char *part)
 	free(said);
 }
 
-static void test_files(void **state)
+TEST(files)
 {
 	int fd = mkstemp(path);
 	char *big = calloc(1, BIG);
 
-	(void)state;
 	assert_true(fd >= 0 && big);
 	close(fd);
 	put("port = 80;", 10, 0644);
@@ -321,12 +314,11 @@ static void expect_example(const char *start)
 	free(text);
 }
 
-static void test_manual(void **state)
+TEST(manual)
 {
 	char *page = load(MANUAL), head[64], text[160];
 	size_t n = 0;
 
-	(void)state;
 	for (const struct config_key *key = rest_config_keys.keys; key->name; key++) {
 		char *start, *end, *entry, *fallback = default_of(key);
 
@@ -357,11 +349,10 @@ static void test_manual(void **state)
 }
 
 /* Each key stands in the example with its default, in a comment. */
-static void test_example(void **state)
+TEST(example)
 {
 	char *text = load(EXAMPLE), line[200];
 
-	(void)state;
 	expect_file(EXAMPLE, 0, "");
 	for (const struct config_key *key = rest_config_keys.keys; key->name; key++) {
 		char *fallback = default_of(key);
@@ -372,15 +363,4 @@ static void test_example(void **state)
 		free(fallback);
 	}
 	free(text);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_good),   cmocka_unit_test(test_fields),
-		cmocka_unit_test(test_bad),    cmocka_unit_test(test_files),
-		cmocka_unit_test(test_manual), cmocka_unit_test(test_example),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What depends on the order in which things come to the gateway. */
-#include <setjmp.h>
 #include <stdarg.h>
 
 #include "tests/unit/rest_gateway.h"
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <gnutls/gnutls.h>
 #include <microhttpd.h>
@@ -48,11 +47,10 @@ static void hang_up(int fd)
 }
 
 /* It rests twice, for its login and for the status, and goes on each time without a tick. */
-static void test_goes_on_at_once(void **state)
+TEST(goes_on_at_once)
 {
 	int fd = ask("GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\n" LOGIN "\r\n");
 
-	(void)state;
 	assert_non_null(strstr(receive_all(fd), "HTTP/1.1 200 OK"));
 	hang_up(fd);
 	fd = ask("POST /api/v1/groups/failover1/move HTTP/1.1\r\nHost: x\r\n" LOGIN
@@ -81,11 +79,10 @@ static const char *groups_reply(void)
 }
 
 /* The agent is asked once for many, and nothing is shown when there is something newer. */
-static void test_shown_to_many(void **state)
+TEST(shown_to_many)
 {
 	json_t *kept = json_deep_copy(json_object_get(status, "groups"));
 
-	(void)state;
 	(void)groups_reply();
 	set_fresh(true);
 	(void)json_object_set_new(status, "groups", json_array());
@@ -98,11 +95,10 @@ static void test_shown_to_many(void **state)
 }
 
 /* Who has sent his last may still read, also what others had to be asked for. */
-static void test_half_closed(void **state)
+TEST(half_closed)
 {
 	int other = ask(HEAD("GET", "/api/v1/groups") "\r\n"), fd;
 
-	(void)state;
 	assert_non_null(strstr(receive_all(other), "HTTP/1.1 200 OK"));
 	set_fresh(false);
 	fd = ask(HEAD("GET", "/api/v1/groups") "\r\n");
@@ -145,7 +141,7 @@ static void receive_reply(gnutls_session_t session, const char *end)
 	} while (at < strlen(end) || strcmp(received + at - strlen(end), end) != 0);
 }
 
-static void test_tls(void **state)
+TEST(tls)
 {
 	static const char *const requests[] = {
 		HEAD("GET", "/api/v1/groups") "\r\n",
@@ -157,7 +153,6 @@ static void test_tls(void **state)
 	gnutls_session_t session;
 	int fd = connect_client();
 
-	(void)state;
 	config->https = true;
 	assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
 	assert_int_equal(gnutls_certificate_allocate_credentials(&credentials), 0);
@@ -189,7 +184,7 @@ static bool has_result(const char *reply, bool closes)
 
 /* What HTTP wants of a server, in this order on one connection: the next request shows where the
  * one before has ended. */
-static void test_protocol(void **state)
+TEST(protocol)
 {
 	static const struct {
 		const char *request, *status;
@@ -212,7 +207,6 @@ static void test_protocol(void **state)
 	};
 	int fd = -1;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		const char *request = cases[i].request, *reply;
 		bool head = strncmp(request, "HEAD", 4) == 0;
@@ -236,12 +230,11 @@ static void test_protocol(void **state)
 
 /* More events at once than are kept for a client: the last ones are in no socket any more when
  * there is room for them. */
-static void test_backlog_of_events(void **state)
+TEST(backlog_of_events)
 {
 	static char text[1000];
 	int fd;
 
-	(void)state;
 	memset(text, 'x', sizeof text - 1);
 	event_text = text;
 	n_events = 70;
@@ -255,12 +248,11 @@ static void test_backlog_of_events(void **state)
 
 /* A browser that has had no event yet can say where it was, and an agent that starts again is none
  * of its business. */
-static void test_agent_ends(void **state)
+TEST(agent_ends)
 {
 	ha_time end = ha_time_add(clock_boot(), GENEROUS_US);
 	int fd;
 
-	(void)state;
 	event_text = "";
 	n_events = 1;
 	events_end = true;
@@ -276,12 +268,24 @@ static void test_agent_ends(void **state)
 	hang_up(fd);
 }
 
+/* Nobody may be busy with waiting for the rest of it. */
+TEST(half_a_handshake)
+{
+	int fd = ask("\x16-");
+	clock_t before;
+
+	run_calm();
+	before = clock();
+	(void)poll(NULL, 0, 200);
+	assert_in_range(clock() - before, 0, CLOCKS_PER_SEC / 20);
+	hang_up(fd);
+}
+
 /* The agent has so many places for this user: who may only read leaves those of operations. */
-static void test_questions(void **state)
+TEST(questions)
 {
 	int fd[8];
 
-	(void)state;
 	explain_later = true;
 	for (size_t i = 0; i < sizeof fd / sizeof *fd; i++)
 		fd[i] = ask("GET /api/v1/explain HTTP/1.1\r\nHost: x\r\n" LOGIN "\r\n");
@@ -301,13 +305,12 @@ static void test_questions(void **state)
 
 /* Who was cut off while his request was on its way does not wait for his login: he would keep his
  * place until then. */
-static void test_too_late(void **state)
+TEST(too_late)
 {
 	int fd = ask(HEAD("GET", "/api/v1/cluster") "\r\n");
 	const char *more = "GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\nAuthorization: Basic "
 			   "bGF0ZTpwYXNzd29yZA==\r\n\r\n";
 
-	(void)state;
 	assert_non_null(strstr(receive_all(fd), "HTTP/1.1 200 OK"));
 	logins_wait = true;
 	gateway_enter();
@@ -321,12 +324,11 @@ static void test_too_late(void **state)
 
 /* One source has all places, and waits in each for its login: the next one is sent away at once,
  * for who lets connections in also hears the answers to logins. */
-static void test_crowd(void **state)
+TEST(crowd)
 {
 	int fd[8 + CONNECTIONS_MORE + 20];
 	ha_time before = clock_boot();
 
-	(void)state;
 	logins_wait = true;
 	for (size_t i = 0; i < sizeof fd / sizeof *fd; i++) {
 		fd[i] = ask("GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\nAuthorization: Basic "
@@ -340,31 +342,8 @@ static void test_crowd(void **state)
 	expect_nothing_left();
 }
 
-/* Nobody may be busy with waiting for the rest of it. */
-static void test_half_a_handshake(void **state)
-{
-	int fd = ask("\x16-");
-	clock_t before;
-
-	(void)state;
-	run_calm();
-	before = clock();
-	(void)poll(NULL, 0, 200);
-	assert_in_range(clock() - before, 0, CLOCKS_PER_SEC / 20);
-	hang_up(fd);
-}
-
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_goes_on_at_once), cmocka_unit_test(test_shown_to_many),
-		cmocka_unit_test(test_half_closed),	cmocka_unit_test(test_tls),
-		cmocka_unit_test(test_protocol),	cmocka_unit_test(test_backlog_of_events),
-		cmocka_unit_test(test_agent_ends),	cmocka_unit_test(test_half_a_handshake),
-		cmocka_unit_test(test_questions),	cmocka_unit_test(test_too_late),
-		cmocka_unit_test(test_crowd),
-	};
-
 	start_gateway();
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

@@ -333,12 +333,11 @@ static bool logged(const char *part)
 
 /* ---- tests ---- */
 
-static void test_serve(void **state)
+TEST(serve, NULL, kill_keeper)
 {
 	struct keeper_options options = patient();
 	pid_t keeper;
 
-	(void)state;
 	configure("");
 	keeper = start_ready(&options);
 	assert_string_equal(say("rights"), "none");
@@ -355,13 +354,12 @@ static void test_serve(void **state)
 	await_notification("STOPPING=1");
 }
 
-static void test_reload(void **state)
+TEST(reload, NULL, kill_keeper)
 {
 	struct keeper_options options = patient();
 	pid_t keeper, first, now;
 	int connections = 0;
 
-	(void)state;
 	configure("connections = 10; operate_groups = [];");
 	keeper = start_ready(&options);
 	first = who(&connections);
@@ -395,12 +393,11 @@ static void test_reload(void **state)
 	stop(keeper);
 }
 
-static void test_reload_address(void **state)
+TEST(reload_address, NULL, kill_keeper)
 {
 	struct keeper_options options = patient();
 	pid_t keeper;
 
-	(void)state;
 	configure("address = \"127.0.0.1\";");
 	keeper = start_ready(&options);
 	assert_string_equal(say("login first " PASSWORD), "7");
@@ -420,13 +417,12 @@ static void test_reload_address(void **state)
 	stop(keeper);
 }
 
-static void test_crash(void **state)
+TEST(crash, NULL, kill_keeper)
 {
 	struct keeper_options options = patient();
 	pid_t keeper, last, now;
 	int connections;
 
-	(void)state;
 	configure("");
 	keeper = start_ready(&options);
 	last = who(&connections);
@@ -440,12 +436,11 @@ static void test_crash(void **state)
 	stop(keeper);
 }
 
-static void test_stubborn(void **state)
+TEST(stubborn, NULL, kill_keeper)
 {
 	struct keeper_options options = patient();
 	pid_t keeper;
 
-	(void)state;
 	configure("connections = 1002;");
 	options.drain_us = 50 * USEC_PER_MSEC;
 	keeper = start_ready(&options);
@@ -462,13 +457,12 @@ static void test_stubborn(void **state)
 }
 
 /* Without its keeper a gateway is of no use, and has the port. */
-static void test_keeper_killed(void **state)
+TEST(keeper_killed, NULL, kill_keeper)
 {
 	struct keeper_options options = patient();
 	pid_t keeper;
 	int r;
 
-	(void)state;
 	configure("connections = 1002;");
 	keeper = start_ready(&options);
 	assert_true(who(&r) > 0);
@@ -481,7 +475,7 @@ static void test_keeper_killed(void **state)
 	assert_int_equal(r, -ECONNREFUSED);
 }
 
-static void test_exit_codes(void **state)
+TEST(exit_codes, NULL, kill_keeper)
 {
 	static const struct {
 		const char *settings, *said;
@@ -499,7 +493,6 @@ static void test_exit_codes(void **state)
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	struct keeper_options options = patient();
 
-	(void)state;
 	assert_int_equal(bind(fd, (struct sockaddr *)&taken, sizeof taken), 0);
 	assert_int_equal(listen(fd, 1), 0);
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
@@ -582,7 +575,7 @@ static void make_late(struct keeper *k, size_t i)
 		turn(k);
 }
 
-static void test_hanging(void **state)
+TEST(hanging, NULL, kill_keeper)
 {
 	struct keeper_options options = patient();
 	struct rest_config config = {.pam_service = (char *)(uintptr_t) "hang"};
@@ -592,7 +585,6 @@ static void test_hanging(void **state)
 	struct login_answer a;
 	int fds[2], pids[8];
 
-	(void)state;
 	make_hanging_service();
 	k.gateways = &g;
 	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds), 0);
@@ -655,16 +647,6 @@ static bool network_of_its_own(void)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_teardown(test_serve, kill_keeper),
-		cmocka_unit_test_teardown(test_reload, kill_keeper),
-		cmocka_unit_test_teardown(test_reload_address, kill_keeper),
-		cmocka_unit_test_teardown(test_crash, kill_keeper),
-		cmocka_unit_test_teardown(test_stubborn, kill_keeper),
-		cmocka_unit_test_teardown(test_keeper_killed, kill_keeper),
-		cmocka_unit_test_teardown(test_exit_codes, kill_keeper),
-		cmocka_unit_test_teardown(test_hanging, kill_keeper),
-	};
 	sigset_t child;
 
 	if (!users_allowed() || !network_of_its_own())
@@ -673,5 +655,5 @@ int main(void)
 	sigaddset(&child, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &child, NULL);
 	prctl(PR_SET_CHILD_SUBREAPER, 1); /* for scripts whose parent has gone */
-	return cmocka_run_group_tests(tests, users_setup, users_teardown);
+	return tests_run(users_setup, users_teardown);
 }

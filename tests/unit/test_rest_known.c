@@ -1,15 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Logins that are remembered, and lock-outs. */
 #include "rest/known.h"
+#include "tests/unit/test.h"
 
 #include <arpa/inet.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define AT(seconds) ((ha_time){(uint64_t)(seconds)*USEC_PER_SEC})
 
@@ -35,11 +33,10 @@ static uint32_t find(struct known *known, unsigned int n, ha_time now)
 	return e ? e->bits : 0;
 }
 
-static void test_known(void **state)
+TEST(known)
 {
 	struct known *known = calloc(1, sizeof *known);
 
-	(void)state;
 	assert_non_null(known);
 	assert_int_equal(find(known, 0, AT(1)), 0);
 	remember(known, 0, 5, AT(10));
@@ -76,7 +73,7 @@ static struct source source(const char *text)
 	return source_of(&address);
 }
 
-static void test_sources(void **state)
+TEST(sources)
 {
 	static const struct {
 		const char *a, *b;
@@ -87,7 +84,6 @@ static void test_sources(void **state)
 		{"fd00::1", "fd00:0:0:1::1", false},   {"::1", "127.0.0.1", false},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct source a = source(cases[i].a), b = source(cases[i].b);
 
@@ -115,12 +111,11 @@ static bool guess(struct lockout *l, const struct source *source, uint64_t user,
 }
 
 /* A program that polls with an old password guesses once; many guesses in turn are many. */
-static void test_lockout_counts_guesses(void **state)
+TEST(lockout_counts_guesses)
 {
 	struct source a = source("10.0.0.1");
 	struct lockout *l = lockout_new();
 
-	(void)state;
 	for (uint64_t t = 1; t < 50; t++) {
 		assert_false(lockout_failed(l, &a, 1, 77, AT(t)));
 		assert_int_equal(lockout_last(l, &a).us, AT(t).us); /* slow it is all the same */
@@ -135,12 +130,11 @@ static void test_lockout_counts_guesses(void **state)
 	free(l);
 }
 
-static void test_lockout(void **state)
+TEST(lockout)
 {
 	struct source a = source("10.0.0.1"), b = source("10.0.0.2");
 	struct lockout *l = lockout_new();
 
-	(void)state;
 	assert_false(guess(l, &a, 1, AT(100)));
 	assert_false(guess(l, &a, 1, AT(110)));
 	assert_false(lockout_holds(l, &a, 1, AT(111)));
@@ -173,12 +167,11 @@ static void test_lockout(void **state)
 
 /* One source that guesses any number of names neither ends the lock-out of another one nor of more
  * than its own. */
-static void test_lockout_is_full(void **state)
+TEST(lockout_is_full)
 {
 	struct source good = source("10.0.0.1"), bad = source("10.0.0.2");
 	struct lockout *l = lockout_new();
 
-	(void)state;
 	for (int i = 0; i < 3; i++)
 		(void)guess(l, &good, 1, AT(1));
 	for (uint64_t user = 0; user < 5 * LOCKOUT_MAX; user++)
@@ -188,12 +181,11 @@ static void test_lockout_is_full(void **state)
 }
 
 /* With one entry a source the oldest of all gives way. */
-static void test_lockout_many_sources(void **state)
+TEST(lockout_many_sources)
 {
 	struct lockout *l = lockout_new();
 	char text[32];
 
-	(void)state;
 	l->failures = 1;
 	for (int i = 0; i <= LOCKOUT_MAX; i++) {
 		struct source s;
@@ -210,18 +202,4 @@ static void test_lockout_many_sources(void **state)
 		assert_int_equal(lockout_holds(l, &s, 1, AT(2)), i != 1);
 	}
 	free(l);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_known),
-		cmocka_unit_test(test_sources),
-		cmocka_unit_test(test_lockout_counts_guesses),
-		cmocka_unit_test(test_lockout),
-		cmocka_unit_test(test_lockout_is_full),
-		cmocka_unit_test(test_lockout_many_sources),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,7 +29,7 @@ static uint32_t check(const char *service, const char *user, const char *passwor
 	return bits;
 }
 
-static void test_accounts(void **state)
+TEST(accounts)
 {
 	static const struct {
 		const char *user, *password;
@@ -56,7 +56,6 @@ static void test_accounts(void **state)
 		{"First", PASSWORD, LOGIN_NO_USER},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		uint32_t bits = check("holdfast-rest", cases[i].user, cases[i].password);
 
@@ -66,7 +65,7 @@ static void test_accounts(void **state)
 }
 
 /* Every answer of a module. */
-static void test_codes(void **state)
+TEST(codes)
 {
 	static const struct {
 		const char *auth, *account;
@@ -91,7 +90,6 @@ static void test_codes(void **state)
 	};
 	char text[200];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		uint32_t bits;
 
@@ -106,11 +104,10 @@ static void test_codes(void **state)
 	}
 }
 
-static void test_services(void **state)
+TEST(services)
 {
 	char text[300];
 
-	(void)state;
 	assert_int_equal(check("missing", "first", PASSWORD), 0); /* by the rules of "other" */
 	put("pam.d/broken", "auth required pam_no_such_module.so\naccount required pam_unix.so\n");
 	assert_int_equal(check("broken", "first", PASSWORD), LOGIN_UNKNOWN);
@@ -129,13 +126,12 @@ static void test_services(void **state)
 	assert_int_equal(check("look", "second", PASSWORD), LOGIN_UNKNOWN); /* its way of a no */
 }
 
-static void test_status(void **state)
+TEST(status)
 {
 	static const uint32_t answers[] = {0,	    LOGIN_RIGHT,   READ,
 					   OPERATE, LOGIN_NO_USER, LOGIN_UNKNOWN};
 	unsigned int good = 0;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof answers / sizeof *answers; i++)
 		assert_int_equal(login_from_status(login_to_status(answers[i])), answers[i]);
 	for (int status = 0; status < 256; status++)
@@ -148,14 +144,7 @@ static void test_status(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_accounts),
-		cmocka_unit_test(test_codes),
-		cmocka_unit_test(test_services),
-		cmocka_unit_test(test_status),
-	};
-
 	if (!users_allowed())
 		return 77;
-	return cmocka_run_group_tests(tests, users_setup, users_teardown);
+	return tests_run(users_setup, users_teardown);
 }

@@ -5,16 +5,14 @@
  * format, which hold for any status.
  */
 #include "rest/metrics.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define FOLDER "tests/golden/rest/"
 
@@ -56,12 +54,11 @@ static char *read_golden(void)
 	return text;
 }
 
-static void test_golden(void **state)
+TEST(golden)
 {
 	json_t *status = load_status();
 	char *text = write_metrics(status), *want = read_golden();
 
-	(void)state;
 	if (getenv("UPDATE_GOLDEN")) {
 		FILE *f = fopen(FOLDER "status.metrics", "w");
 
@@ -174,7 +171,7 @@ static void check_format(char *text)
 	free(t);
 }
 
-static void test_format(void **state)
+TEST(format)
 {
 	static const char *const files[] = {
 		FOLDER "status.json",
@@ -185,7 +182,6 @@ static void test_format(void **state)
 		"tests/golden/cli/nodes-32.json",
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
 		json_t *status = json_load_file(files[i], 0, NULL);
 		char *text;
@@ -198,38 +194,24 @@ static void test_format(void **state)
 	}
 }
 
-static void test_escapes(void **state)
+TEST(escapes)
 {
 	json_t *status = json_pack("{s:s}", "cluster", "a\"b\\c\nd\xc3\xa4");
 	char *text = write_metrics(status);
 
-	(void)state;
 	assert_non_null(strstr(text, "{cluster=\"a\\\"b\\\\c\\nd\xc3\xa4\",server=\"\""));
 	check_format(text);
 	free(text);
 	json_decref(status);
 }
 
-static void test_no_agent(void **state)
+TEST(no_agent)
 {
 	char *text = write_metrics(NULL);
 
-	(void)state;
 	assert_non_null(strstr(text, "\nholdfast_up 0\n"));
 	assert_non_null(strstr(text, "\nholdfast_rest_replies_total{class=\"2xx\"} 1000\n"));
 	assert_null(strstr(text, "quorate"));
 	check_format(text);
 	free(text);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_golden),
-		cmocka_unit_test(test_format),
-		cmocka_unit_test(test_escapes),
-		cmocka_unit_test(test_no_agent),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,17 +2,15 @@
 /* From bodies of POSTs to calls of the agent. JSON is written with ' for " in the tables. */
 #include "rest/operate.h"
 
+#include "tests/unit/test.h"
 #include "util/time.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define TEXT_SIZE 1024
 
@@ -132,7 +130,7 @@ static void check_plans(const struct plan_case *table, size_t n)
 
 #define CHECK_PLANS(table) check_plans(table, sizeof(table) / sizeof *(table))
 
-static void test_cluster_and_servers(void **state)
+TEST(cluster_and_servers)
 {
 	static const struct plan_case table[] = {
 		{ENDPOINT_CLUSTER_START, "", "{}", "ClusterStart {'idle':true}"},
@@ -160,7 +158,6 @@ static void test_cluster_and_servers(void **state)
 		{ENDPOINT_CLUSTER, "", "{}", "405 this path accepts no commands"},
 	};
 
-	(void)state;
 	CHECK_PLANS(table);
 }
 
@@ -168,7 +165,7 @@ static void test_cluster_and_servers(void **state)
 	"400 \"time\" must be a whole number with m, h or d (2m, 3h, 4d), at least 1m and at " \
 	"most 30d"
 
-static void test_ratio(void **state)
+TEST(ratio)
 {
 	static const struct plan_case table[] = {
 		{ENDPOINT_RATIO_SET, "", "{'ratio': 2, 'time': '3d'}",
@@ -215,11 +212,10 @@ static void test_ratio(void **state)
 		 "400 there is no parameter \"ratio\" here"},
 	};
 
-	(void)state;
 	CHECK_PLANS(table);
 }
 
-static void test_objects(void **state)
+TEST(objects)
 {
 	static const struct plan_case table[] = {
 		{ENDPOINT_GROUP_START, "db", "{'target': 'n1'}",
@@ -255,7 +251,6 @@ static void test_objects(void **state)
 		 "MonitorUnfail {'monitor':'ipw1'}"},
 	};
 
-	(void)state;
 	CHECK_PLANS(table);
 }
 
@@ -263,7 +258,7 @@ static void test_objects(void **state)
 #define NO_RUNNER   "400 no node has the name or address "
 #define SCRIPT(...) "{'script': 's', " __VA_ARGS__ "}"
 
-static void test_script(void **state)
+TEST(script)
 {
 	static const struct plan_case table[] = {
 		{ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': '10.0.0.2'"),
@@ -305,18 +300,16 @@ static void test_script(void **state)
 		 "400 \"timeout\" must be a whole number without quotes"},
 	};
 
-	(void)state;
 	CHECK_PLANS(table);
 }
 
 /* It shows no address of its own: who is asked by one is found by the channel. */
-static void test_script_on_single_node(void **state)
+TEST(script_on_single_node)
 {
 	json_t *status = parse("{'self': 'n1', 'quorate': true, 'mode': 'running', 'servers': ["
 			       "{'name': 'n1', 'links': []}], 'groups': [], 'resources': [],"
 			       "'monitors': []}");
 
-	(void)state;
 	check_plan(ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': '10.0.0.2'"), status,
 		   "ScriptRun@10.0.0.2 {'script':'s','timeout_s':180}");
 	check_plan(ENDPOINT_SCRIPT_RUN, "", SCRIPT("'target': '127.0.0.1'"), status,
@@ -325,7 +318,7 @@ static void test_script_on_single_node(void **state)
 	json_decref(status);
 }
 
-static void test_times(void **state)
+TEST(times)
 {
 	static const struct {
 		struct route route;
@@ -340,7 +333,6 @@ static void test_times(void **state)
 	};
 	json_t *status = parse(healthy);
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		json_t *body = parse(table[i].body);
 		struct operate_plan plan;
@@ -398,7 +390,7 @@ static void check_all_patched(const struct status_case *table, size_t n)
 #define GROUP_START(group, on) "GroupStart {'group':'" group "','idle':true,'server':'" on "'}"
 #define GROUP_STOP(group, on)  "GroupStop {'group':'" group "','idle':true,'server':'" on "'}"
 
-static void test_all_groups(void **state)
+TEST(all_groups)
 {
 	static const struct status_case table[] = {
 		{"groups", 1, "{}", {START("n1"), GROUP_START("db", "n1")}},
@@ -435,7 +427,6 @@ static void test_all_groups(void **state)
 	struct operate_plan plan;
 	struct failure f;
 
-	(void)state;
 	CHECK_PATCHED(table);
 	assert_int_equal(operate_plan(&route, body, status, &plan, &f), 0);
 	assert_true(plan.any);
@@ -452,7 +443,7 @@ static void test_all_groups(void **state)
 }
 
 /* Most operations need no status: the agent knows what there is, and what is under way. */
-static void test_needs(void **state)
+TEST(needs)
 {
 	static const struct {
 		enum endpoint endpoint;
@@ -464,7 +455,6 @@ static void test_needs(void **state)
 		{ENDPOINT_SCRIPT_RUN, "{'lists': ['servers']}"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		const struct route route = {.endpoint = table[i].endpoint};
 		json_t *needs = operate_needs(&route);
@@ -502,7 +492,7 @@ static void check_body(const char *body, size_t n, const char *expected)
 
 #define NO_JSON "400 the request body is no JSON: line "
 
-static void test_bodies(void **state)
+TEST(bodies)
 {
 	static const struct {
 		const char *body, *expected;
@@ -520,13 +510,12 @@ static void test_bodies(void **state)
 		{"{\"a\":\"\\u0000\"}", NO_JSON "1, column "},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++)
 		check_body(table[i].body, strlen(table[i].body), table[i].expected);
 	check_body("{}\0", 3, NO_JSON "1, column ");
 }
 
-static void test_backslashes(void **state)
+TEST(backslashes)
 {
 	static const struct {
 		const char *body, *expected;
@@ -545,13 +534,12 @@ static void test_backslashes(void **state)
 		{"{\"a\":\\s}", NO_JSON "1, column "},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++)
 		check_body(table[i].body, strlen(table[i].body), table[i].expected);
 }
 
 /* The guide's request, byte for byte. */
-static void test_example_of_guide(void **state)
+TEST(example_of_guide)
 {
 	static const char text[] =
 		"{ \"script\" : \"script.bat\", \"target\" : \"10.0.0.2\", \"timeout\" : 60, "
@@ -561,7 +549,6 @@ static void test_example_of_guide(void **state)
 	char plan[TEXT_SIZE];
 	struct failure f;
 
-	(void)state;
 	assert_int_equal(operate_read_body(text, strlen(text), &body, &f), 0);
 	plan_text(&route, body, status, plan);
 	assert_string_equal(
@@ -571,13 +558,12 @@ static void test_example_of_guide(void **state)
 	json_decref(status);
 }
 
-static void test_deep_body(void **state)
+TEST(deep_body)
 {
 	static char text[OPERATE_BODY_MAX];
 	json_t *body = NULL;
 	struct failure f;
 
-	(void)state;
 	memset(text, '[', sizeof text);
 	assert_int_equal(operate_read_body(text, sizeof text, &body, &f), -EINVAL);
 	assert_int_equal(f.kind, FAILURE_URL);
@@ -586,7 +572,7 @@ static void test_deep_body(void **state)
 
 /* ---- answers ---- */
 
-static void test_answers(void **state)
+TEST(answers)
 {
 	static const struct {
 		const char *error, *parameters, *expected;
@@ -627,7 +613,6 @@ static void test_answers(void **state)
 		 "org.varlink.service.MethodNotFound"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		json_t *parameters = parse(table[i].parameters);
 		char text[TEXT_SIZE];
@@ -641,11 +626,10 @@ static void test_answers(void **state)
 }
 
 /* Which of the two 500 it is. */
-static void test_kinds_of_answers(void **state)
+TEST(kinds_of_answers)
 {
 	struct failure f;
 
-	(void)state;
 	(void)operate_answer("io.holdfast.Agent.Busy", NULL, &f);
 	assert_int_equal(f.kind, FAILURE_SENDING);
 	(void)operate_answer("io.holdfast.Agent.PermissionDenied", NULL, &f);
@@ -654,7 +638,7 @@ static void test_kinds_of_answers(void **state)
 	assert_int_equal(f.kind, FAILURE_ANALYZING);
 }
 
-static void test_script_results(void **state)
+TEST(script_results)
 {
 	static const struct {
 		const char *reply, *expected; /* NULL: a success */
@@ -669,7 +653,6 @@ static void test_script_results(void **state)
 		{"{'exit_code': '0'}", "500 holdfastd reported no exit code of the script"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
 		json_t *reply = parse(table[i].reply);
 		char text[TEXT_SIZE];
@@ -686,7 +669,7 @@ static void test_script_results(void **state)
 }
 
 /* What clients show people of a POST is the reason. */
-static void test_result(void **state)
+TEST(result)
 {
 	static const struct {
 		enum failure_kind kind;
@@ -707,7 +690,6 @@ static void test_result(void **state)
 		 "{'code': 409, 'message': 'it is stopped'}"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct failure f = {.kind = cases[i].kind};
 		json_t *result, *expected = parse(cases[i].result);
@@ -719,28 +701,4 @@ static void test_result(void **state)
 		json_decref(result);
 		json_decref(expected);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_cluster_and_servers),
-		cmocka_unit_test(test_ratio),
-		cmocka_unit_test(test_objects),
-		cmocka_unit_test(test_script),
-		cmocka_unit_test(test_script_on_single_node),
-		cmocka_unit_test(test_times),
-		cmocka_unit_test(test_all_groups),
-		cmocka_unit_test(test_needs),
-		cmocka_unit_test(test_bodies),
-		cmocka_unit_test(test_backslashes),
-		cmocka_unit_test(test_example_of_guide),
-		cmocka_unit_test(test_deep_body),
-		cmocka_unit_test(test_result),
-		cmocka_unit_test(test_answers),
-		cmocka_unit_test(test_kinds_of_answers),
-		cmocka_unit_test(test_script_results),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,27 +4,24 @@
 #include "rest/live.h"
 #include "rest/neighbour.h"
 #include "rest/seal.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 /* ---- seal ---- */
 
 static const uint8_t key[SEAL_KEY_SIZE] = "a key that all nodes have";
 static const char login[] = "alice:p:\xc3\xa4 \xc3\x9f";
 
-static void test_seal(void **state)
+TEST(seal)
 {
 	char sealed[SEAL_TEXT_SIZE], again[SEAL_TEXT_SIZE];
 	gnutls_datum_t text;
 
-	(void)state;
 	assert_int_equal(seal_close(key, login, strlen(login), 1000, sealed), 0);
 	assert_int_equal(seal_close(key, login, strlen(login), 1000, again), 0);
 	assert_string_not_equal(sealed, again);
@@ -36,13 +33,12 @@ static void test_seal(void **state)
 	assert_int_equal(seal_open(key, sealed, 1000, &text), -ETIMEDOUT);
 }
 
-static void test_forged(void **state)
+TEST(forged)
 {
 	static const uint8_t other[SEAL_KEY_SIZE] = "the key of another cluster";
 	char sealed[SEAL_TEXT_SIZE], longest[769];
 	gnutls_datum_t text;
 
-	(void)state;
 	assert_int_equal(seal_close(key, login, strlen(login), 1000, sealed), 0);
 	assert_int_equal(seal_open(other, sealed, 1, &text), -EBADMSG);
 	for (size_t i = 0; sealed[i]; i++) {
@@ -87,12 +83,11 @@ static const struct {
 	{"", NULL},
 };
 
-static void test_urls(void **state)
+TEST(urls)
 {
 	json_t *status = json_loads(status_text, 0, NULL);
 	char url[NEIGHBOUR_SIZE];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof urls / sizeof *urls; i++) {
 		bool known = neighbour_url(status, "https", urls[i].host, "n2", url);
 
@@ -103,11 +98,10 @@ static void test_urls(void **state)
 	json_decref(status);
 }
 
-static void test_origins(void **state)
+TEST(origins)
 {
 	json_t *status = json_loads(status_text, 0, NULL);
 
-	(void)state;
 #define KIND(host, origin) neighbour_kind(status, "https", host, origin)
 	assert_int_equal(KIND("n1:29009", "https://n1:29009"), NEIGHBOUR_SELF);
 	assert_int_equal(KIND("cluster:29009", "https://cluster:29009"), NEIGHBOUR_SELF);
@@ -135,24 +129,12 @@ static void check_news(const char *a, const char *b, bool same)
 	json_decref(second);
 }
 
-static void test_news(void **state)
+TEST(news)
 {
-	(void)state;
 	check_news("{\"a\": [1, {\"uptime_us\": 3}]}", "{\"a\": [1, {\"uptime_us\": 4}]}", true);
 	check_news("{\"a\": [1, {\"b\": 3}]}", "{\"a\": [1, {\"b\": 4}]}", false);
 	check_news("{\"a\": [1]}", "{\"a\": [1, 2]}", false);
 	check_news("{\"a\": 1}", "{\"a\": 1, \"b\": 2}", false);
 	check_news("{\"a\": null}", "{\"a\": 1}", false);
 	assert_false(live_same(NULL, json_true()));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_seal), cmocka_unit_test(test_forged),
-		cmocka_unit_test(test_urls), cmocka_unit_test(test_origins),
-		cmocka_unit_test(test_news),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

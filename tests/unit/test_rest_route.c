@@ -2,16 +2,14 @@
 /* Paths, methods, versions and queries. */
 #include "rest/openapi.h"
 #include "rest/route.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define API "/api/v1/"
 
@@ -69,9 +67,8 @@ static const struct found {
 	 RIGHT_READ, SELECT_ALL, "a234567890123456789012345678901"},
 };
 
-static void test_found(void **state)
+TEST(found)
 {
-	(void)state;
 	for (size_t i = 0; i < sizeof found / sizeof *found; i++) {
 		const struct found *c = &found[i];
 
@@ -138,9 +135,8 @@ static const struct refused {
 	{"get", API "cluster", NULL, FAILURE_METHOD, "there are only GET and POST"},
 };
 
-static void test_refused(void **state)
+TEST(refused)
 {
-	(void)state;
 	for (size_t i = 0; i < sizeof refused / sizeof *refused; i++) {
 		const struct refused *c = &refused[i];
 		struct route_request request = {c->method, c->path, c->select, API_VERSION_MAX};
@@ -156,22 +152,20 @@ static void test_refused(void **state)
 }
 
 /* What a path of a later version takes does not matter: it is not there. */
-static void test_later_before_method(void **state)
+TEST(later_before_method)
 {
 	struct route_request request = {"POST", API "cluster/toratio", NULL, 1};
 	struct failure f;
 	struct route route;
 
-	(void)state;
 	assert_int_equal(route_find(&request, &route, &f), -EINVAL);
 	assert_int_equal(f.kind, FAILURE_URL);
 	assert_string_equal(f.detail, "this came with version 1.2 of the API; here version 1.1 is "
 				      "served");
 }
 
-static void test_allowed(void **state)
+TEST(allowed)
 {
-	(void)state;
 	assert_string_equal(route_allowed(API "cluster", 0), "GET");
 	assert_string_equal(route_allowed(API "cluster/stop", 0), "POST");
 	assert_string_equal(route_allowed(API "groups/stop", 0), "GET, POST");
@@ -220,13 +214,12 @@ static enum endpoint check_described(const char *pattern, const char *method,
 }
 
 /* Every endpoint is described, and nothing that is none. */
-static void test_described(void **state)
+TEST(described)
 {
 	json_t *document = json_loads(rest_openapi_json, 0, NULL), *operations, *operation;
 	bool seen[ENDPOINT_COUNT_] = {false};
 	const char *path, *method;
 
-	(void)state;
 	assert_non_null(document);
 	json_object_foreach (json_object_get(document, "paths"), path, operations)
 		json_object_foreach (operations, method, operation)
@@ -235,17 +228,4 @@ static void test_described(void **state)
 		if (!seen[e])
 			fail_msg("endpoint %d is not described", e);
 	json_decref(document);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_found),
-		cmocka_unit_test(test_refused),
-		cmocka_unit_test(test_later_before_method),
-		cmocka_unit_test(test_allowed),
-		cmocka_unit_test(test_described),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,16 +2,14 @@
 /* Replies to GET, byte by byte, made of the status of a real agent (tests/golden/rest/status.json):
  * server2 is dead, group idle is stopped, monitor genw1 is in error on server3. */
 #include "rest/show.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
-
-#include <cmocka.h>
 
 #define API "/api/v1/"
 #define OK  "{\"result\":{\"code\":0,\"message\":\"\"},"
@@ -99,11 +97,10 @@ static const struct reply {
 	{"/healthz", NULL, 0, OK "\"status\":\"ok\"}"},
 };
 
-static void test_replies(void **state)
+TEST(replies)
 {
 	json_t *status = load_status();
 
-	(void)state;
 	for (size_t i = 0; i < sizeof replies / sizeof *replies; i++) {
 		const struct reply *c = &replies[i];
 		struct route route = find(c->path, c->select, c->version);
@@ -131,7 +128,7 @@ static char *show(const char *path, const json_t *status)
 	return dump(reply);
 }
 
-static void test_uptime(void **state)
+TEST(uptime)
 {
 	static const struct {
 		json_int_t us;
@@ -144,7 +141,6 @@ static void test_uptime(void **state)
 	json_t *status = load_status();
 	json_t *group = json_array_get(json_object_get(status, "groups"), 0);
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		char *text;
 
@@ -157,7 +153,7 @@ static void test_uptime(void **state)
 	json_decref(status);
 }
 
-static void test_applied(void **state)
+TEST(applied)
 {
 	static const struct {
 		const char *zone, *date;
@@ -168,7 +164,6 @@ static void test_applied(void **state)
 	};
 	json_t *status = load_status();
 
-	(void)state;
 	assert_int_equal(json_object_set_new(status, "config_applied_wall_us",
 					     json_integer(1689524343999999)),
 			 0);
@@ -186,7 +181,7 @@ static void test_applied(void **state)
 	json_decref(status);
 }
 
-static void test_unknown(void **state)
+TEST(unknown)
 {
 	static const struct {
 		const char *path, *detail;
@@ -199,7 +194,6 @@ static void test_unknown(void **state)
 	};
 	json_t *status = load_status();
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct route route = find(cases[i].path, NULL, 3);
 		struct failure f = {.kind = FAILURE_NONE};
@@ -247,9 +241,8 @@ static void assert_analyzing(const struct lack *c, const json_t *status)
 	assert_null(reply);
 }
 
-static void test_lacks(void **state)
+TEST(lacks)
 {
-	(void)state;
 	for (size_t i = 0; i < sizeof lacks / sizeof *lacks; i++) {
 		json_t *status = load_status();
 		json_t *from = lacks[i].array
@@ -264,12 +257,11 @@ static void test_lacks(void **state)
 	}
 }
 
-static void test_health(void **state)
+TEST(health)
 {
 	static const char *const needs[] = {"quorate", "lease_valid"};
 	struct route route = find("/healthz", NULL, 0);
 
-	(void)state;
 	for (size_t i = 0; i < 2; i++) {
 		struct failure f = {.kind = FAILURE_NONE};
 		json_t *status = load_status(), *reply = NULL;
@@ -282,7 +274,7 @@ static void test_health(void **state)
 	}
 }
 
-static void test_blank(void **state)
+TEST(blank)
 {
 	static const struct reply cases[] = {
 		{API "cluster", NULL, 3, "{\"cluster\":{\"name\":\"\",\"status\":\"\"}}"},
@@ -310,7 +302,6 @@ static void test_blank(void **state)
 		{"/healthz", NULL, 3, "{}"},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		struct route route = find(cases[i].path, cases[i].select, cases[i].version);
 		char *text = dump(show_blank(&route, cases[i].version));
@@ -318,16 +309,4 @@ static void test_blank(void **state)
 		assert_string_equal(text, cases[i].text);
 		free(text);
 	}
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_replies), cmocka_unit_test(test_uptime),
-		cmocka_unit_test(test_applied), cmocka_unit_test(test_unknown),
-		cmocka_unit_test(test_lacks),	cmocka_unit_test(test_health),
-		cmocka_unit_test(test_blank),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Which of two sites is active, for load balancers: rest/tcf.c in a whole gateway. */
-#include <setjmp.h>
 #include <stdarg.h>
 
 #include "tests/unit/rest_gateway.h"
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #define REQUEST "%s /tcf/%s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n%s\r\n"
 #define LOGIN	"Authorization: Basic dXNlcjpwYXNzd29yZA==\r\n"
@@ -36,7 +34,7 @@ static void expect(const char *method, const char *path, const char *headers, co
 			fail_msg("%s\nhas no %s:\n%s", request, parts[i], reply);
 }
 
-static void test_states(void **state)
+TEST(states)
 {
 	static const struct {
 		const char *says;
@@ -51,7 +49,6 @@ static void test_states(void **state)
 		{"active", -5, {" 500 ", "{\"error\":\""}, {" 500 ", "too late"}},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		say(cases[i].says, cases[i].valid_ms);
 		expect("GET", "status", "", (const char **)cases[i].shown);
@@ -61,7 +58,7 @@ static void test_states(void **state)
 	}
 }
 
-static void test_requests(void **state)
+TEST(requests)
 {
 	static const struct {
 		const char *method, *path, *headers, *parts[2];
@@ -78,7 +75,6 @@ static void test_requests(void **state)
 		{"GET", "", "", {" 400 ", "{\"error\":\"there is no path"}},
 	};
 
-	(void)state;
 	say("active", 9000);
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
 		expect(cases[i].method, cases[i].path, cases[i].headers,
@@ -86,12 +82,11 @@ static void test_requests(void **state)
 }
 
 /* Many checks are few questions. */
-static void test_often(void **state)
+TEST(often)
 {
 	ha_time began = clock_boot();
 	int before = n_asked;
 
-	(void)state;
 	say("active", 9000);
 	for (int i = 0; i < 50; i++)
 		expect("GET", "is_active", "", (const char *[]){" 200 ", ""});
@@ -101,12 +96,11 @@ static void test_often(void **state)
 }
 
 /* What the agent has said is repeated while it holds, and no longer. */
-static void test_silence(void **state)
+TEST(silence)
 {
 	char request[256];
 	ha_time asked_at, end;
 
-	(void)state;
 	say("active", 600);
 	expect("GET", "is_active", "", (const char *[]){" 200 ", ""});
 	end = ha_time_add(told_at, 600 * USEC_PER_MSEC);
@@ -121,13 +115,6 @@ static void test_silence(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_states),
-		cmocka_unit_test(test_requests),
-		cmocka_unit_test(test_often),
-		cmocka_unit_test(test_silence),
-	};
-
 	start_gateway();
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

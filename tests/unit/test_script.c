@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* `holdfastd --script`: what is run, and what is not. Needs root, for scripts are files of root. */
 #include "agent/api/script.h"
+#include "tests/unit/test.h"
 
 #include <fcntl.h>
 #include <grp.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,8 +16,6 @@
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 struct place {
 	char directory[64];
@@ -96,7 +94,7 @@ static int run(struct place *p, const char *name, const char *log)
 	return run_with(p, name, log ? SCRIPT_LOG_ROOT : NULL, log);
 }
 
-static void test_what_is_run(void **state)
+TEST(what_is_run, set_up, tear_down)
 {
 	static const struct {
 		const char *name;
@@ -120,7 +118,7 @@ static void test_what_is_run(void **state)
 }
 
 /* Who can change the folder can put any script there. */
-static void test_loose_folder(void **state)
+TEST(loose_folder, set_up, tear_down)
 {
 	struct place *p = *state;
 
@@ -132,7 +130,7 @@ static void test_loose_folder(void **state)
 	assert_int_equal(run(p, "good", NULL), 7);
 }
 
-static void test_of_somebody_else(void **state)
+TEST(of_somebody_else, set_up, tear_down)
 {
 	struct place *p = *state;
 
@@ -142,7 +140,7 @@ static void test_of_somebody_else(void **state)
 	assert_int_equal(run(p, "given", NULL), SCRIPT_REFUSAL_UNSAFE);
 }
 
-static void test_log(void **state)
+TEST(log, set_up, tear_down)
 {
 	struct place *p = *state;
 	char log[128], text[64] = "";
@@ -164,7 +162,7 @@ static void test_log(void **state)
 }
 
 /* Neither through a link nor into something that is no file. */
-static void test_bad_log(void **state)
+TEST(bad_log, set_up, tear_down)
 {
 	struct place *p = *state;
 	char log[128];
@@ -203,7 +201,7 @@ static void read_file(const char *path, char *ret, size_t size)
 }
 
 /* The file is of nobody, and the script as much root as without it. */
-static void test_log_of_nobody(void **state)
+TEST(log_of_nobody, set_up, tear_down)
 {
 	char log[128], own[512], theirs[512], twice[1024];
 	struct place *p = *state;
@@ -241,7 +239,7 @@ static void make_bad_logs(struct place *p)
 	assert_int_equal(link(log, in(p, "open/name")), 0);
 }
 
-static void test_bad_log_of_nobody(void **state)
+TEST(bad_log_of_nobody, set_up, tear_down)
 {
 	static const char *const names[] = {
 		"log",					 /* its folder is root's */
@@ -270,7 +268,7 @@ static void test_bad_log_of_nobody(void **state)
 }
 
 /* What it says of a process of nobody is a file of nobody, and no place for a log. */
-static void test_log_in_proc(void **state)
+TEST(log_in_proc, set_up, tear_down)
 {
 	int ready[2], status;
 	char log[64], byte;
@@ -302,11 +300,10 @@ static void test_log_in_proc(void **state)
 	assert_int_equal(status, SCRIPT_REFUSAL_LOG);
 }
 
-static void test_names(void **state)
+TEST(names)
 {
 	char name[SCRIPT_NAME_MAX + 2];
 
-	(void)state;
 	assert_true(script_name_valid("backup-db.sh"));
 	assert_false(script_name_valid("a/b"));
 	assert_false(script_name_valid("a b"));
@@ -321,21 +318,4 @@ static void test_names(void **state)
 	assert_null(script_refusal_to_string(205));
 	for (int i = SCRIPT_REFUSAL_MISSING; i <= SCRIPT_REFUSAL_FOLDER; i++)
 		assert_non_null(script_refusal_to_string(i));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_what_is_run, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_of_somebody_else, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_loose_folder, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_log, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_bad_log, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_log_of_nobody, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_bad_log_of_nobody, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_log_in_proc, set_up, tear_down),
-		cmocka_unit_test(test_names),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,21 +3,18 @@
 #include "ctl/internal.h"
 #include "include/config.h"
 #include "setup/internal.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
 #include <sys/socket.h>
 
-#include <cmocka.h>
-
-static void test_code(void **state)
+TEST(code)
 {
 	char code[CODE_SIZE], again[CODE_SIZE];
 	uint8_t key[CHANNEL_SECRET_BYTES], other[CHANNEL_SECRET_BYTES];
 
-	(void)state;
 	code_write(0x123456789abcdefULL, code);
 	assert_int_equal(strlen(code), CODE_SIZE - 1);
 	assert_int_equal(code_read(code, again), 0);
@@ -69,9 +66,8 @@ static const char *links(const char *first, const char *second, const char *here
 	return text;
 }
 
-static void test_links(void **state)
+TEST(links)
 {
-	(void)state;
 	assert_string_equal(links("a=10.0.0.1/24 b=10.1.0.1/24", "x=10.0.0.2/24 y=10.1.0.2/24",
 				  "10.0.0.1", "10.0.0.2"),
 			    "10.0.0.1-10.0.0.2 10.1.0.1-10.1.0.2");
@@ -95,13 +91,12 @@ static void test_links(void **state)
 }
 
 /* What is written is accepted, and says what was planned. */
-static void test_config(void **state)
+TEST(config)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
 	char *text;
 
-	(void)state;
 	(void)links("a=10.0.0.1/24 b=10.1.0.1/24", "a=10.0.0.2/24 b=10.1.0.2/24", "10.0.0.1",
 		    "10.0.0.2");
 	(void)snprintf(plan.address, sizeof plan.address, "10.0.0.100/24");
@@ -130,12 +125,11 @@ static void test_config(void **state)
 	free(text);
 }
 
-static void test_machine(void **state)
+TEST(machine)
 {
 	struct machine m, again;
 	json_t *json;
 
-	(void)state;
 	set_machine(&m, "n1", "a=10.0.0.1/24 b=fd00::1/64");
 	m.bmc = (struct bmc){.ip = "bmc1", .username = "ha", .password = "a \" b"};
 	json = machine_print(&m);
@@ -152,13 +146,12 @@ static void test_machine(void **state)
 }
 
 /* The first words of a connection that somebody else has made. */
-static void test_take(void **state)
+TEST(take)
 {
 	char error[CTL_HOST_ERROR_SIZE] = "";
 	struct ctl_client *client = NULL;
 	int pair[2];
 
-	(void)state;
 	for (int good = 0; good < 2; good++) {
 		const char *word = good ? "ok\n" : "error denied it has another code\n";
 
@@ -173,7 +166,7 @@ static void test_take(void **state)
 }
 
 /* Another machine names them. */
-static void test_files(void **state)
+TEST(files)
 {
 	static const char *const good[] = {"key", "holdfast.conf", "bmc1.secret", "bmc.secret",
 					   "rack-2.pdu_a.secret"};
@@ -187,20 +180,8 @@ static void test_files(void **state)
 					  "other.conf",
 					  "a-name-that-is-much-longer-than-that-of-any-bmc.secret"};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof good / sizeof *good; i++)
 		assert_true(install_takes(good[i]));
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
 		assert_false(install_takes(bad[i]));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_code),   cmocka_unit_test(test_links),
-		cmocka_unit_test(test_config), cmocka_unit_test(test_machine),
-		cmocka_unit_test(test_take),   cmocka_unit_test(test_files),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What would happen: from a status as the socket tells it to decisions of the real core. */
 #include "tools/simulate/simulate.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 static const char conf[] =
 	"cluster = { name = \"t\"; detection_time = \"300ms\"; };\n"
@@ -108,7 +106,7 @@ static unsigned int count(const struct world *w, enum event_id id)
 }
 
 /* A cluster that nothing is done to stays as it is: the seed is a state of rest. */
-static void test_nothing(void **state)
+TEST(nothing, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -122,7 +120,7 @@ static void test_nothing(void **state)
 	}
 }
 
-static void test_down(void **state)
+TEST(down, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -142,7 +140,7 @@ static void test_down(void **state)
 }
 
 /* The same question twice has the same answer. */
-static void test_same_again(void **state)
+TEST(same_again, set_up, tear_down)
 {
 	struct world *w = *state;
 	uint64_t outage, end;
@@ -159,7 +157,7 @@ static void test_same_again(void **state)
 	assert_int_equal(w->answer.end_us, end);
 }
 
-static void test_cut(void **state)
+TEST(cut, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -171,7 +169,7 @@ static void test_cut(void **state)
 	assert_int_equal(w->answer.up, 7);
 }
 
-static void test_no_quorum_is_left(void **state)
+TEST(no_quorum_is_left, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -181,7 +179,7 @@ static void test_no_quorum_is_left(void **state)
 	assert_int_equal(w->answer.outage_us[0], UINT64_MAX);
 }
 
-static void test_leave(void **state)
+TEST(leave, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -193,7 +191,7 @@ static void test_leave(void **state)
 }
 
 /* By command, to the node that it names. */
-static void test_order(void **state)
+TEST(order, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -207,7 +205,7 @@ static void test_order(void **state)
 }
 
 /* Restarted in place once, then moved. */
-static void test_fail(void **state)
+TEST(fail, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -222,7 +220,7 @@ static void test_fail(void **state)
 }
 
 /* Programs take the time that they are said to take. */
-static void test_program_time(void **state)
+TEST(program_time, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -234,7 +232,7 @@ static void test_program_time(void **state)
 	assert_int_equal(w->answer.outage_us[0], without + 5 * USEC_PER_SEC);
 }
 
-static void test_suspended(void **state)
+TEST(suspended, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -245,7 +243,7 @@ static void test_suspended(void **state)
 	assert_int_equal(count(w, EVENT_GROUP_PLACED), 0);
 }
 
-static void test_bad_states(void **state)
+TEST(bad_states, set_up, tear_down)
 {
 	static const struct {
 		const char *text, *why;
@@ -273,7 +271,7 @@ static void test_bad_states(void **state)
 }
 
 /* A seed for the core itself: what core_new() refuses, it refuses too. */
-static void test_bad_config(void **state)
+TEST(bad_config, set_up, tear_down)
 {
 	struct world *w = *state;
 	struct core_config *config = calloc(1, sizeof *config);
@@ -284,25 +282,4 @@ static void test_bad_config(void **state)
 	assert_int_equal(core_new_seeded(config, w->seed, (ha_time){1}, &core), -EINVAL);
 	assert_null(core);
 	free(config);
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
-	const struct CMUnitTest tests[] = {
-		TEST(test_nothing),
-		TEST(test_down),
-		TEST(test_same_again),
-		TEST(test_cut),
-		TEST(test_no_quorum_is_left),
-		TEST(test_leave),
-		TEST(test_order),
-		TEST(test_fail),
-		TEST(test_program_time),
-		TEST(test_suspended),
-		TEST(test_bad_states),
-		TEST(test_bad_config),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* Two real processes that connect sites, with small agents: how they find each other, what a site
  * may ask for, and who is sent away. What the agents hear stands in a file. */
 #include "include/site.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 #include "util/log.h"
 
@@ -10,7 +11,6 @@
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <poll.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -19,8 +19,6 @@
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
-
-#include <cmocka.h>
 
 #define GENEROUS_US 30000000ULL
 
@@ -262,7 +260,7 @@ static void wait_for_log(const struct world *w, const char *what)
 /* ---- tests ---- */
 
 /* Each reaches the other one, is known by its number there, and has no right at all. */
-static void test_talk(void **state)
+TEST(talk, setup, teardown)
 {
 	struct world *w = *state;
 
@@ -275,7 +273,7 @@ static void test_talk(void **state)
 }
 
 /* The key is not used yet: who has it may ask for a secret, and with that he is known. */
-static void test_pairing(void **state)
+TEST(pairing, setup, teardown)
 {
 	struct world *w = *state;
 	struct site_link *there = &w->site[0].settings.site[0],
@@ -297,7 +295,7 @@ static void test_pairing(void **state)
 	wait_for_log(w, "\"me\":\"city1\",\"you\":\"site-5\"");
 }
 
-static void test_wrong_key(void **state)
+TEST(wrong_key, setup, teardown)
 {
 	struct world *w = *state;
 
@@ -314,7 +312,7 @@ static void test_wrong_key(void **state)
 }
 
 /* The first address does not answer, the second one does; then the site is gone. */
-static void test_addresses(void **state)
+TEST(addresses, setup, teardown)
 {
 	struct world *w = *state;
 	struct site_link *there = &w->site[1].settings.site[0];
@@ -350,7 +348,7 @@ static bool is_of_user(long pid, unsigned int uid)
 }
 
 /* Whoever takes over the process that reads what strangers send is not root. */
-static void test_nobody(void **state)
+TEST(nobody, setup, teardown)
 {
 	struct world *w = *state;
 	struct sockaddr_storage to = w->site[0].settings.address;
@@ -383,7 +381,7 @@ static void test_nobody(void **state)
 }
 
 /* Strangers are sent away, whatever they say. */
-static void test_strangers(void **state)
+TEST(strangers, setup, teardown)
 {
 	struct world *w = *state;
 	struct sockaddr_storage to = w->site[0].settings.address;
@@ -521,7 +519,7 @@ static void expect_part(int fd, uint64_t from, size_t n)
 
 /* Two connections at once, as DRBD has them, both ways, in pieces of all sizes; then both sides
  * know that nothing is missing. */
-static void test_carry(void **state)
+TEST(carry, setup, teardown)
 {
 	struct world *w = *state;
 	int listener, near[2], far[2];
@@ -559,7 +557,7 @@ static void test_carry(void **state)
 
 /* Nobody reads there: what is written is taken until the buffer is full, then the link is cut. It
  * is not tried again at once. */
-static void test_full(void **state)
+TEST(full, setup, teardown)
 {
 	struct world *w = *state;
 	int listener, near, far;
@@ -588,7 +586,7 @@ static void test_full(void **state)
 }
 
 /* The other site goes, and comes back. */
-static void test_cut(void **state)
+TEST(cut, setup, teardown)
 {
 	struct world *w = *state;
 	int listener, near, far;
@@ -613,18 +611,6 @@ static void test_cut(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_talk, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_pairing, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_wrong_key, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_addresses, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_nobody, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_strangers, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_carry, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_full, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_cut, setup, teardown),
-	};
-
 	(void)signal(SIGPIPE, SIG_IGN);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

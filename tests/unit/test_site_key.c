@@ -2,16 +2,14 @@
 /* The keys that pair sites and volumes: only what is whole is read, and secrets are what they
  * should be. */
 #include "include/site.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 /* Of the document that the interface is made after: a key of another product, and one of its volume
  * keys, which is a cluster key that lost its beginning. */
@@ -43,13 +41,12 @@ static void expect_same(char *text, const char *other)
 	free(text);
 }
 
-static void test_key(void **state)
+TEST(key)
 {
 	struct site_key key = sample(), again = {0};
 	char *text = site_key_print(&key);
 	uint8_t a[SITE_SECRET_BYTES], b[SITE_SECRET_BYTES];
 
-	(void)state;
 	assert_int_equal(strlen(key.password), 16);
 	assert_int_equal(strlen(key.username), 26);
 	assert_memory_equal(key.username, "__SF_pair_", 10);
@@ -65,13 +62,12 @@ static void test_key(void **state)
 
 /* Each digit changed, left out, or there twice: all of it is noticed here, not at the other site.
  * */
-static void test_damaged(void **state)
+TEST(damaged)
 {
 	struct site_key key = sample(), out = {.id = 99};
 	char *text = site_key_print(&key), *damaged = malloc(strlen(text) + 3);
 	size_t n = strlen(text);
 
-	(void)state;
 	for (size_t i = 0; i < n; i++) {
 		memcpy(damaged, text, n + 1);
 		damaged[i] = text[i] == '3' ? '2' : '3';
@@ -87,7 +83,7 @@ static void test_damaged(void **state)
 	free(text);
 }
 
-static void test_others(void **state)
+TEST(others)
 {
 	static const char *const bad[] = {
 		"",	" ",  "7",     "7b7d", /* {} */
@@ -102,7 +98,6 @@ static void test_others(void **state)
 	struct site_key key = sample(), out;
 	char *of_pair = pair_key_print(&pair), *of_site = site_key_print(&key);
 
-	(void)state;
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
 		assert_int_equal(site_key_parse(bad[i], &out), -EINVAL);
 		assert_true(pair_key_parse(bad[i], &read) < 0);
@@ -116,13 +111,12 @@ static void test_others(void **state)
 	free(of_site);
 }
 
-static void test_uuid(void **state)
+TEST(uuid)
 {
 	static const uint8_t random[16] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff,
 					   0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01};
 	char text[SITE_UUID_SIZE];
 
-	(void)state;
 	site_uuid(random, text);
 	assert_string_equal(text, "ffffffff-ffff-4fff-bfff-ffffffffff01");
 	assert_true(site_uuid_valid(text));
@@ -132,7 +126,7 @@ static void test_uuid(void **state)
 	assert_false(site_uuid_valid("ffffffff+ffff-4fff-bfff-ffffffffff01"));
 }
 
-static void test_place(void **state)
+TEST(place)
 {
 	static const struct {
 		const char *text;
@@ -156,7 +150,6 @@ static void test_place(void **state)
 	struct sockaddr_storage place;
 	char text[SITE_PLACE_SIZE];
 
-	(void)state;
 	site_place_print("2001:db8::1", 7500, text);
 	assert_string_equal(text, "[2001:db8::1]:7500");
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -169,12 +162,11 @@ static void test_place(void **state)
 }
 
 /* Who used the key too has another secret, but its beginning says which. */
-static void test_secrets(void **state)
+TEST(secrets)
 {
 	static const uint8_t one[SITE_TAG_BYTES] = {1}, two[SITE_TAG_BYTES] = {2};
 	uint8_t a[SITE_SECRET_BYTES], b[SITE_SECRET_BYTES];
 
-	(void)state;
 	site_secret(seed, one, a);
 	site_secret(seed, two, b);
 	assert_memory_equal(a, one, sizeof one);
@@ -184,7 +176,7 @@ static void test_secrets(void **state)
 	assert_memory_equal(a, b, sizeof a);
 }
 
-static void test_sealed(void **state)
+TEST(sealed)
 {
 	static const uint8_t random[16] = {9, 8, 7};
 	struct hb_keys old = {.n = 1, .id = {0xabc}, .key = {{1}}};
@@ -193,7 +185,6 @@ static void test_sealed(void **state)
 	char text[SITE_SEALED_SIZE], damaged[SITE_SEALED_SIZE];
 	uint8_t out[SITE_SECRET_BYTES] = {0};
 
-	(void)state;
 	site_seal(&old, random, seed, text);
 	assert_int_equal(strlen(text), SITE_SEALED_SIZE - 1);
 	assert_int_equal(site_unseal(&old, text, out), 0);
@@ -207,16 +198,4 @@ static void test_sealed(void **state)
 		assert_int_equal(site_unseal(&old, damaged, out), -EINVAL);
 	}
 	assert_int_equal(site_unseal(&old, "", out), -EINVAL);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_key),	cmocka_unit_test(test_damaged),
-		cmocka_unit_test(test_others),	cmocka_unit_test(test_uuid),
-		cmocka_unit_test(test_secrets), cmocka_unit_test(test_place),
-		cmocka_unit_test(test_sealed),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

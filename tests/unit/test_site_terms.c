@@ -5,13 +5,11 @@
  * Never two have the volume in use, never none for good. Then the same with persons who decide.
  */
 #include "include/site.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #define CALM_ROUNDS 16
 
@@ -385,24 +383,12 @@ static void explore(uint64_t last, bool persons, size_t size)
 	free(set.queue);
 }
 
-static void test_orders(void **state)
+TEST(orders)
 {
-	(void)state;
 	explore(6, false, 1 << 23);
 }
 
-static void test_persons(void **state)
+TEST(persons)
 {
-	(void)state;
 	explore(2, true, 1 << 22);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_orders),
-		cmocka_unit_test(test_persons),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

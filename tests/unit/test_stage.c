@@ -137,7 +137,7 @@ static void expect_done(struct fixture *f, uint32_t operation, bool ok, const ch
 		assert_string_equal(e->text, text);
 }
 
-static void test_programs(void **state)
+TEST(programs, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -155,7 +155,7 @@ static void test_programs(void **state)
 	assert_int_equal(proc_jobs_running(f->w.host.jobs), 0);
 }
 
-static void test_program_that_takes_too_long(void **state)
+TEST(program_that_takes_too_long, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -165,7 +165,7 @@ static void test_program_that_takes_too_long(void **state)
 	expect_done(f, OPERATION_MAX, false, "stopped, because it took longer than 200ms");
 }
 
-static void test_two_at_once(void **state)
+TEST(two_at_once, setup, teardown)
 {
 	struct fixture *f = *state;
 	uint32_t first;
@@ -177,7 +177,7 @@ static void test_two_at_once(void **state)
 	assert_int_equal(await_event(f)->event.script_done.operation, first == 5 ? 6 : 5);
 }
 
-static void test_program_that_is_not_there(void **state)
+TEST(program_that_is_not_there, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -189,7 +189,7 @@ static void test_program_that_is_not_there(void **state)
 	expect_done(f, 10, false, "cannot execute the program: No such file or directory");
 }
 
-static void test_verdicts(void **state)
+TEST(verdicts, setup, teardown)
 {
 	struct fixture *f = *state;
 	const struct pending_event *e;
@@ -200,17 +200,4 @@ static void test_verdicts(void **state)
 	assert_int_equal(e->event.monitor.monitor, 0);
 	assert_int_equal(e->event.monitor.status, MONITOR_ERROR);
 	assert_string_equal(e->text, "exit status 1: broken");
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(test_programs),	TEST(test_program_that_takes_too_long),
-		TEST(test_two_at_once), TEST(test_program_that_is_not_there),
-		TEST(test_verdicts),
-	};
-
-	return cmocka_run_group_tests_name("stage", tests, NULL, NULL);
 }

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The formats of the store on disk: states, event records, ring header. */
 #include "tests/unit/store_sample.h"
+#include "tests/unit/test.h"
 #include "util/hash.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 static void put_u32(uint8_t *p, uint32_t v)
 {
@@ -25,11 +23,10 @@ static void reseal_sector(uint8_t slot[STATE_SLOT_BYTES], unsigned int sector)
 }
 
 /* RFC 3720, appendix B.4. */
-static void test_checksum(void **state)
+TEST(checksum)
 {
 	uint8_t bytes[32];
 
-	(void)state;
 	assert_true(crc32c(0, "123456789", 9) == 0xe3069283);
 	memset(bytes, 0, sizeof bytes);
 	assert_true(crc32c(0, bytes, sizeof bytes) == 0x8a9136aa);
@@ -53,12 +50,11 @@ static uint32_t slow_crc32c(uint32_t crc, const uint8_t *p, size_t n)
 	return ~crc;
 }
 
-static void test_checksum_of_any_length(void **state)
+TEST(checksum_of_any_length)
 {
 	struct sample_random random = sample_seed(1);
 	uint8_t bytes[1500];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof bytes; i++)
 		bytes[i] = (uint8_t)sample_next(&random);
 	for (size_t n = 0; n <= 100; n++)
@@ -68,12 +64,11 @@ static void test_checksum_of_any_length(void **state)
 	assert_true(crc32c(0, bytes, sizeof bytes) == slow_crc32c(0, bytes, sizeof bytes));
 }
 
-static void test_state_round_trip(void **state)
+TEST(state_round_trip)
 {
 	uint8_t slot[STATE_SLOT_BYTES], again[STATE_SLOT_BYTES];
 	struct durable_state in, out;
 
-	(void)state;
 	for (uint64_t generation = 1; generation < 200; generation++) {
 		struct slot_info info;
 
@@ -92,13 +87,12 @@ static void test_state_round_trip(void **state)
 }
 
 /* As a trace has it, without a slot around. */
-static void test_payload_alone(void **state)
+TEST(payload_alone)
 {
 	static uint8_t payload[STATE_PAYLOAD_BYTES];
 	struct durable_state in, out = {0};
 	struct codec c = codec_writer(payload, sizeof payload);
 
-	(void)state;
 	sample_state(7, &in);
 	state_code(&c, &in);
 	assert_false(c.bad);
@@ -114,12 +108,11 @@ static void test_payload_alone(void **state)
 	assert_true(c.bad);
 }
 
-static void test_full_state_fits(void **state)
+TEST(full_state_fits)
 {
 	uint8_t slot[STATE_SLOT_BYTES];
 	struct durable_state in, out;
 
-	(void)state;
 	sample_state(3, &in);
 	in.n_groups = GROUPS_MAX;
 	in.n_nodes = NODES_MAX;
@@ -198,7 +191,7 @@ static const uint8_t layout_body[] = {
 #define MODE_AT 65 /* in layout_body */
 #define TERM_AT 84
 
-static void test_state_layout(void **state)
+TEST(state_layout)
 {
 	struct durable_state s = {.generation = 9,
 				  .incarnation = 7,
@@ -235,7 +228,6 @@ static void test_state_layout(void **state)
 	uint8_t slot[STATE_SLOT_BYTES], former[sizeof layout_body - 4];
 	struct durable_state back;
 
-	(void)state;
 	state_encode(&s, 8, slot);
 	assert_memory_equal(slot, layout_head, sizeof layout_head);
 	assert_memory_equal(slot + sizeof layout_head + 4, layout_body, sizeof layout_body);
@@ -254,13 +246,12 @@ static void test_state_layout(void **state)
 	assert_memory_equal(&s, &back, sizeof s);
 }
 
-static void test_every_damaged_byte_is_noticed(void **state)
+TEST(every_damaged_byte_is_noticed)
 {
 	uint8_t slot[STATE_SLOT_BYTES];
 	struct durable_state in, out;
 	struct slot_info info;
 
-	(void)state;
 	sample_state(77, &in);
 	state_encode(&in, 76, slot);
 	for (unsigned int at = 0; at < STATE_SLOT_BYTES; at += at % 512 < 24 ? 1 : 37) {
@@ -277,13 +268,12 @@ static void test_every_damaged_byte_is_noticed(void **state)
 }
 
 /* A write that a power cut ended at any sector is torn, not damaged and not whole. */
-static void test_torn_slot(void **state)
+TEST(torn_slot)
 {
 	uint8_t old[STATE_SLOT_BYTES], new[STATE_SLOT_BYTES], slot[STATE_SLOT_BYTES];
 	struct durable_state s, out;
 	struct slot_info info;
 
-	(void)state;
 	sample_state(10, &s);
 	state_encode(&s, 9, old);
 	sample_state(12, &s);
@@ -306,7 +296,7 @@ static void test_torn_slot(void **state)
 	assert_int_equal(info.condition, SLOT_TORN);
 }
 
-static void test_values_out_of_range(void **state)
+TEST(values_out_of_range)
 {
 	static const struct {
 		unsigned int at; /* of the payload of sector 0 */
@@ -359,7 +349,6 @@ static void test_values_out_of_range(void **state)
 	struct durable_state out;
 	struct slot_info info;
 
-	(void)state;
 	state_encode(&s, 0, clean);
 	assert_int_equal(state_decode(clean, &out), 0);
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -375,11 +364,10 @@ static void test_values_out_of_range(void **state)
 	}
 }
 
-static void test_invalid_states_are_known(void **state)
+TEST(invalid_states_are_known)
 {
 	struct durable_state s;
 
-	(void)state;
 	sample_state(5, &s);
 	s.n_groups = s.n_nodes = s.n_monitors = s.n_resources = 1;
 	s.resource_groups[0] = 0;
@@ -448,24 +436,22 @@ static void check_remains(const uint8_t *slot, const struct durable_state *s)
 	assert_int_equal(remains.epoch_reserve, 0);
 }
 
-static void test_remains_of_a_damaged_slot(void **state)
+TEST(remains_of_a_damaged_slot)
 {
 	uint8_t slot[STATE_SLOT_BYTES];
 	struct durable_state s;
 
-	(void)state;
 	sample_state(40, &s);
 	state_encode(&s, 39, slot);
 	check_remains(slot, &s);
 }
 
-static void test_record_round_trip(void **state)
+TEST(record_round_trip)
 {
 	uint8_t bytes[EVENT_RECORD_BYTES];
 	struct ring_record in, out;
 	struct event_record plain;
 
-	(void)state;
 	for (uint64_t number = 1; number < 500; number++) {
 		memset(&in, 0, sizeof in);
 		sample_record(number, &in.record);
@@ -487,12 +473,11 @@ static void test_record_round_trip(void **state)
 	}
 }
 
-static void test_every_damaged_byte_of_a_record_is_noticed(void **state)
+TEST(every_damaged_byte_of_a_record_is_noticed)
 {
 	uint8_t bytes[EVENT_RECORD_BYTES];
 	struct event_record record;
 
-	(void)state;
 	sample_record(4711, &record);
 	event_record_encode(&record, bytes);
 	for (unsigned int bit = 0; bit < 8 * EVENT_RECORD_BYTES; bit++) {
@@ -504,7 +489,7 @@ static void test_every_damaged_byte_of_a_record_is_noticed(void **state)
 }
 
 /* Sound by checksum, but with values that no store writes. */
-static void test_record_values_out_of_range(void **state)
+TEST(record_values_out_of_range)
 {
 	static const struct {
 		unsigned int at;
@@ -514,7 +499,6 @@ static void test_record_values_out_of_range(void **state)
 	uint8_t bytes[EVENT_RECORD_BYTES];
 	struct event_record record;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
 		sample_record(3, &record);
 		record.event.group = GROUPS_MAX - 1;
@@ -532,12 +516,11 @@ static void test_record_values_out_of_range(void **state)
 	assert_int_equal(event_record_decode(bytes, &record), -EBADMSG);
 }
 
-static void test_ring_header(void **state)
+TEST(ring_header)
 {
 	uint8_t header[RING_HEADER_BYTES];
 	uint32_t records = 0;
 
-	(void)state;
 	ring_header_encode(8192, header);
 	assert_int_equal(ring_header_decode(header, &records), 0);
 	assert_int_equal(records, 8192);
@@ -554,27 +537,4 @@ static void test_ring_header(void **state)
 	header[11] = 1;
 	put_u32(header + RING_HEADER_BYTES - 4, crc32c(0, header, RING_HEADER_BYTES - 4));
 	assert_int_equal(ring_header_decode(header, &records), -EPROTONOSUPPORT);
-}
-
-int main(void)
-{
-	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_checksum),
-		cmocka_unit_test(test_checksum_of_any_length),
-		cmocka_unit_test(test_state_round_trip),
-		cmocka_unit_test(test_payload_alone),
-		cmocka_unit_test(test_full_state_fits),
-		cmocka_unit_test(test_state_layout),
-		cmocka_unit_test(test_every_damaged_byte_is_noticed),
-		cmocka_unit_test(test_torn_slot),
-		cmocka_unit_test(test_values_out_of_range),
-		cmocka_unit_test(test_invalid_states_are_known),
-		cmocka_unit_test(test_remains_of_a_damaged_slot),
-		cmocka_unit_test(test_record_round_trip),
-		cmocka_unit_test(test_every_damaged_byte_of_a_record_is_noticed),
-		cmocka_unit_test(test_record_values_out_of_range),
-		cmocka_unit_test(test_ring_header),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

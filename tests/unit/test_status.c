@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The table of the status against the documented interface; writing and reading by it. */
 #include "include/status.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 extern const char agent_varlink[]; /* ctl/io.holdfast.Agent.varlink */
 
@@ -101,9 +99,8 @@ static size_t check_type(const char *type, const struct status_field *fields)
 	return n;
 }
 
-static void test_interface(void **state)
+TEST(interface)
 {
-	(void)state;
 	for (size_t i = 0; i < sizeof objects / sizeof *objects; i++) {
 		size_t n = 0, listed = check_type(objects[i].type, objects[i].fields);
 
@@ -116,7 +113,7 @@ static void test_interface(void **state)
 
 /* ---- writing ---- */
 
-static void test_writing(void **state)
+TEST(writing)
 {
 	json_t *json = status_json(resource, .name = "web", .status = "Online", .type = "\xff\x01",
 				   .stopped = true, .servers = json_pack("[s]", "n1"),
@@ -125,7 +122,6 @@ static void test_writing(void **state)
 				 "web", "status", "Online", "current", "type", "?\x01", "comment",
 				 "group", "found_us", 0, "stopped", 1, "servers", "n1", "standby");
 
-	(void)state;
 	assert_non_null(want);
 	assert_true(json_equal(json, want));
 	json_decref(json);
@@ -143,7 +139,7 @@ static void test_writing(void **state)
 
 /* ---- reading ---- */
 
-static void test_reading(void **state)
+TEST(reading)
 {
 	json_t *json =
 		json_pack("{s:[{s:s, s:i}, {s:s, s:f}], s:[s, s], s:b, s:{}}", "rows", "name", "a",
@@ -151,7 +147,6 @@ static void test_reading(void **state)
 	const json_t *row;
 	size_t n = 0;
 
-	(void)state;
 	field_each (row, json, "rows") {
 		assert_int_equal(row_i, n++);
 		assert_true(field_is(row, "name", n == 1 ? "a" : "b"));
@@ -172,15 +167,4 @@ static void test_reading(void **state)
 	assert_int_equal(field_integer(NULL, "n"), 0);
 	assert_false(names_have(NULL, "x"));
 	json_decref(json);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_interface),
-		cmocka_unit_test(test_writing),
-		cmocka_unit_test(test_reading),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

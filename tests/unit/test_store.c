@@ -2,6 +2,7 @@
 /* The store with its real process on real files, and with a disk that hangs or is full. */
 #include "store/parent.h"
 #include "tests/unit/store_sim.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 #include "util/log.h"
 
@@ -9,14 +10,11 @@
 #include <poll.h>
 #include <pthread.h>
 #include <sched.h>
-#include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define WAIT_US	    (30 * USEC_PER_SEC) /* for anything that must happen soon */
 #define RING	    256
@@ -198,7 +196,7 @@ static void wait_until_gone(pid_t pid)
 
 /* ---- states ---- */
 
-static void test_states_survive(void **state)
+TEST(states_survive, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	struct durable_state want;
@@ -221,7 +219,7 @@ static void test_states_survive(void **state)
 	assert_int_equal(f->state.generation, 15);
 }
 
-static void test_public_start(void **state)
+TEST(public_start, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	const struct store_config config = {.directory = f->directory, .lock_name = "own-lock"};
@@ -240,7 +238,7 @@ static void test_public_start(void **state)
 	assert_int_equal(st.st_mode & 0777, 0600);
 }
 
-static void test_bad_states_are_not_written(void **state)
+TEST(bad_states_are_not_written, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	struct durable_state s;
@@ -261,7 +259,7 @@ static void test_bad_states_are_not_written(void **state)
 	assert_int_equal(state_answer(f, 9), 0);
 }
 
-static void test_bad_directories(void **state)
+TEST(bad_directories, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	struct durable_state s;
@@ -281,7 +279,7 @@ static void test_bad_directories(void **state)
 	assert_told(f, "not a plain file");
 }
 
-static void test_damaged_state_stops_the_start(void **state)
+TEST(damaged_state_stops_the_start, set_up, tear_down)
 {
 	struct fixture *f = *state;
 
@@ -305,7 +303,7 @@ static void test_damaged_state_stops_the_start(void **state)
 	assert_told(f, "has 0 bytes");
 }
 
-static void test_missing_state_beside_events(void **state)
+TEST(missing_state_beside_events, set_up, tear_down)
 {
 	struct fixture *f = *state;
 
@@ -327,7 +325,7 @@ static void test_missing_state_beside_events(void **state)
 
 /* ---- reset ---- */
 
-static void test_reset(void **state)
+TEST(reset, set_up, tear_down)
 {
 	const struct state_reset_options options = {
 		.epoch = 1000, .incarnation = 3, .lease_max_us = 1000000};
@@ -376,7 +374,7 @@ static void test_reset(void **state)
 	assert_false(f->first_start);
 }
 
-static void test_reset_needs_all_figures(void **state)
+TEST(reset_needs_all_figures, set_up, tear_down)
 {
 	static const struct state_reset_options bad[] = {
 		{.epoch = 0, .incarnation = 1, .lease_max_us = 1},
@@ -406,7 +404,7 @@ static void check_numbers(const struct fixture *f, uint64_t first, uint64_t next
 	assert_null(store_event(f->store, next));
 }
 
-static void test_events_survive(void **state)
+TEST(events_survive, set_up, tear_down)
 {
 	struct fixture *f = *state;
 
@@ -444,7 +442,7 @@ static void test_events_survive(void **state)
 	assert_int_equal(store_events_lost(f->store), 0);
 }
 
-static void test_events_by_origin(void **state)
+TEST(events_by_origin, set_up, tear_down)
 {
 	struct fixture *f = *state;
 
@@ -511,7 +509,7 @@ static void *read_events(void *userdata)
 	return NULL;
 }
 
-static void test_events_for_another_process(void **state)
+TEST(events_for_another_process, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	struct event_record record = {.event = {.id = EVENT_NODE_SILENT}};
@@ -548,7 +546,7 @@ static void test_events_for_another_process(void **state)
 	assert_true(event_ring_open(STDIN_FILENO, &reader.ring) < 0);
 }
 
-static void test_ring_of_another_size(void **state)
+TEST(ring_of_another_size, set_up, tear_down)
 {
 	struct fixture *f = *state;
 
@@ -571,7 +569,7 @@ static void test_ring_of_another_size(void **state)
 	assert_int_equal(store_first_number(f->store), RUN(1, 123));
 }
 
-static void test_damaged_events_stop_the_start(void **state)
+TEST(damaged_events_stop_the_start, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	struct store_answer answer;
@@ -597,7 +595,7 @@ static void test_damaged_events_stop_the_start(void **state)
 
 /* ---- lock ---- */
 
-static void test_second_agent(void **state)
+TEST(second_agent, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	struct fixture other = *f;
@@ -615,7 +613,7 @@ static void test_second_agent(void **state)
 
 /* ---- a disk that hangs, fails, is full ---- */
 
-static void test_hanging_disk_holds_up_nobody(void **state)
+TEST(hanging_disk_holds_up_nobody, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	struct durable_state s;
@@ -652,7 +650,7 @@ static void test_hanging_disk_holds_up_nobody(void **state)
 	f->sim->hang = false;
 }
 
-static void test_full_disk_and_after(void **state)
+TEST(full_disk_and_after, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	struct store_answer answer;
@@ -686,7 +684,7 @@ static void test_full_disk_and_after(void **state)
 
 /* ---- the process ---- */
 
-static void test_death_of_the_process(void **state)
+TEST(death_of_the_process, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	struct store_answer answer;
@@ -721,7 +719,7 @@ static void test_death_of_the_process(void **state)
 }
 
 /* Noticed by a write too, before anybody looks for answers; and it is not started for ever. */
-static void test_process_that_dies_again_and_again(void **state)
+TEST(process_that_dies_again_and_again, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	uint64_t generation = 1;
@@ -766,7 +764,7 @@ static void read_status(pid_t pid, const char *name, char *ret, size_t size)
 	(void)fclose(file);
 }
 
-static void test_process_is_plain(void **state)
+TEST(process_is_plain, set_up, tear_down)
 {
 	const struct sched_param realtime = {.sched_priority = 1};
 	struct fixture *f = *state;
@@ -829,7 +827,7 @@ static void __attribute__((noreturn)) be_agent(struct fixture *f, int ready)
 }
 
 /* Killed without warning: the write on its way is finished, and only then may the next start. */
-static void test_death_of_the_agent(void **state)
+TEST(death_of_the_agent, set_up, tear_down)
 {
 	struct fixture *f = *state;
 	pid_t agent, child = 0, releaser;
@@ -898,33 +896,8 @@ static int tear_down(void **state)
 	return 0;
 }
 
-#define STORE_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
 int main(void)
 {
-	static const struct CMUnitTest tests[] = {
-		STORE_TEST(test_states_survive),
-		STORE_TEST(test_public_start),
-		STORE_TEST(test_bad_states_are_not_written),
-		STORE_TEST(test_bad_directories),
-		STORE_TEST(test_damaged_state_stops_the_start),
-		STORE_TEST(test_missing_state_beside_events),
-		STORE_TEST(test_reset),
-		STORE_TEST(test_reset_needs_all_figures),
-		STORE_TEST(test_events_survive),
-		STORE_TEST(test_events_by_origin),
-		STORE_TEST(test_events_for_another_process),
-		STORE_TEST(test_ring_of_another_size),
-		STORE_TEST(test_damaged_events_stop_the_start),
-		STORE_TEST(test_second_agent),
-		STORE_TEST(test_hanging_disk_holds_up_nobody),
-		STORE_TEST(test_full_disk_and_after),
-		STORE_TEST(test_death_of_the_process),
-		STORE_TEST(test_process_that_dies_again_and_again),
-		STORE_TEST(test_process_is_plain),
-		STORE_TEST(test_death_of_the_agent),
-	};
-
 	log_set_level(LOG_LEVEL_ERR);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

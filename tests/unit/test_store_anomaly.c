@@ -7,14 +7,12 @@
  */
 #include "store/parent.h"
 #include "tests/unit/store_sim.h"
+#include "tests/unit/test.h"
 #include "util/log.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define VARIANTS   16 /* of run() */
 #define CUTS	   1  /* the one that loses all that was not synced */
@@ -294,18 +292,18 @@ static void every_call_fails(struct witness *w, bool states)
 	print_message("%u runs of %d lives\n", runs, LIVES);
 }
 
-static void test_states_when_every_call_fails(void **state)
+TEST(states_when_every_call_fails)
 {
 	every_call_fails(*state, true);
 }
 
-static void test_events_when_every_call_fails(void **state)
+TEST(events_when_every_call_fails)
 {
 	every_call_fails(*state, false);
 }
 
 /* The sync of a state write is cut after each of its sectors. */
-static void test_state_torn_at_each_sector(void **state)
+TEST(state_torn_at_each_sector)
 {
 	struct witness *w = *state;
 	struct durable_state got, old, new;
@@ -370,7 +368,7 @@ static void fail_then_cut(struct sim *sim, enum sim_fault fault, unsigned int ca
 	assert_true(sample_same_state(&s, &got));
 }
 
-static void test_write_after_a_failed_one_is_cut(void **state)
+TEST(write_after_a_failed_one_is_cut)
 {
 	struct witness *w = *state;
 
@@ -382,7 +380,7 @@ static void test_write_after_a_failed_one_is_cut(void **state)
 }
 
 /* A promise that only the page cache has must not be built upon (state_file_settle). */
-static void test_unsynced_state_is_settled(void **state)
+TEST(unsynced_state_is_settled)
 {
 	struct witness *w = *state;
 	struct durable_state s, got;
@@ -422,7 +420,7 @@ static void test_unsynced_state_is_settled(void **state)
 }
 
 /* Damage is not a power cut: any flipped bit of either slot stops the start. */
-static void test_damage_of_state_is_noticed(void **state)
+TEST(damage_of_state_is_noticed)
 {
 	struct witness *w = *state;
 	struct sim *sim = w->sim;
@@ -495,7 +493,7 @@ static void fill_ring(struct sim *sim, uint64_t total, uint32_t size)
 }
 
 /* Damage anywhere but in the places of the last batch is told, with the place. */
-static void test_damage_of_events_is_noticed(void **state)
+TEST(damage_of_events_is_noticed)
 {
 	static const uint64_t totals[] = {50, 130, 300};
 	struct sim *sim = ((struct witness *)*state)->sim;
@@ -536,7 +534,7 @@ static void test_damage_of_events_is_noticed(void **state)
 }
 
 /* Each byte of the last batch torn at each sector: the confirmed ones are all there. */
-static void test_batch_torn_at_each_sector(void **state)
+TEST(batch_torn_at_each_sector)
 {
 	struct sim *sim = ((struct witness *)*state)->sim;
 	char error[STORE_ERROR_SIZE];
@@ -568,7 +566,7 @@ static void test_batch_torn_at_each_sector(void **state)
 	}
 }
 
-static void test_damaged_ring_header(void **state)
+TEST(damaged_ring_header)
 {
 	struct sim *sim = ((struct witness *)*state)->sim;
 	char error[STORE_ERROR_SIZE];
@@ -616,17 +614,5 @@ static int tear_down(void **state)
 
 int main(void)
 {
-	static const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_state_torn_at_each_sector),
-		cmocka_unit_test(test_write_after_a_failed_one_is_cut),
-		cmocka_unit_test(test_unsynced_state_is_settled),
-		cmocka_unit_test(test_damage_of_state_is_noticed),
-		cmocka_unit_test(test_damage_of_events_is_noticed),
-		cmocka_unit_test(test_batch_torn_at_each_sector),
-		cmocka_unit_test(test_damaged_ring_header),
-		cmocka_unit_test(test_states_when_every_call_fails),
-		cmocka_unit_test(test_events_when_every_call_fails),
-	};
-
-	return cmocka_run_group_tests(tests, set_up, tear_down);
+	return tests_run(set_up, tear_down);
 }

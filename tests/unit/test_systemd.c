@@ -5,9 +5,9 @@
 #include "resource/systemd.h"
 #include "resource/types.h"
 #include "include/core.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -19,8 +19,6 @@
 #include <systemd/sd-bus.h>
 #include <time.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define PATIENCE_US 20000000ULL
 
@@ -322,7 +320,7 @@ struct story {
 	const char *text; /* part of it */
 };
 
-static void test_every_outcome(void **state)
+TEST(every_outcome, set_up, tear_down)
 {
 	static const struct story stories[] = {
 		{PLAY_GOOD, false, RESOURCE_RESULT_OK, ""},
@@ -359,7 +357,7 @@ static void test_every_outcome(void **state)
 
 /* Its cause was mended, and somebody has it started; but right after it has failed systemd is the
  * one to know whether another try is of use. */
-static void test_start_after_failures(void **state)
+TEST(start_after_failures, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -379,7 +377,7 @@ static void test_start_after_failures(void **state)
 }
 
 /* Found running where it is to start, while it reads its configuration again. */
-static void test_start_while_it_reloads(void **state)
+TEST(start_while_it_reloads, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -393,7 +391,7 @@ static void test_start_while_it_reloads(void **state)
 	assert_int_equal(w->result, RESOURCE_RESULT_FAILED);
 }
 
-static void test_kill_cancels_the_job(void **state)
+TEST(kill_cancels_the_job, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -419,7 +417,7 @@ static void test_kill_cancels_the_job(void **state)
 }
 
 /* A manager that goes away may have done it or not: never a success; and the next one is used. */
-static void test_lost_connection(void **state)
+TEST(lost_connection, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -438,7 +436,7 @@ static void test_lost_connection(void **state)
 	assert_int_equal(w->subscribed, 2);
 }
 
-static void test_no_bus(void **state)
+TEST(no_bus, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -473,7 +471,7 @@ static void run_for(struct world *w, uint64_t us)
 }
 
 /* A unit that stops by itself is lost; one that is restarted, or stopped by order, is not. */
-static void test_watched(void **state)
+TEST(watched, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -507,7 +505,7 @@ static void run_turns(struct world *w)
 
 /* A unit that systemd restarts for ever, and that never runs for long, is lost; one that recovers
  * for as long is not. */
-static void test_restarted_for_ever(void **state)
+TEST(restarted_for_ever, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -564,7 +562,7 @@ static void run_held(struct world *w, bool stop, uint8_t result, const char *tex
 }
 
 /* Systemd reads its files once, at best when the agent starts. */
-static void test_held(void **state)
+TEST(held, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -585,7 +583,7 @@ static void test_held(void **state)
 	assert_int_equal(w->reloads, 2);
 }
 
-static void test_cannot_be_held(void **state)
+TEST(cannot_be_held, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -603,7 +601,7 @@ static void test_cannot_be_held(void **state)
 }
 
 /* Somebody mounts something while it runs. */
-static void test_held_no_more(void **state)
+TEST(held_no_more, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -630,7 +628,7 @@ static void test_held_no_more(void **state)
 	assert_string_equal(w->text, "not isolated: it can write to /mnt (nfs4)");
 }
 
-static void test_shared_mounts(void **state)
+TEST(shared_mounts)
 {
 	static const struct {
 		const char *line, *where; /* NULL: nobody else has it */
@@ -649,7 +647,6 @@ static void test_shared_mounts(void **state)
 		{" - ", NULL},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		const char *where = NULL, *type = NULL;
 		char line[128];
@@ -681,7 +678,7 @@ static void describe(uint16_t resource, struct exec_context *context, void *user
 }
 
 /* What was watched for a resource that has gone says nothing of the one that has its place. */
-static void test_another_configuration(void **state)
+TEST(another_configuration, set_up, tear_down)
 {
 	static const struct resource_type *const types[] = {&resource_systemd, &resource_exec,
 							    NULL};
@@ -721,7 +718,7 @@ static void test_another_configuration(void **state)
 }
 
 /* Freed with a job in progress: nothing is answered, nothing is leaked. */
-static void test_free_in_progress(void **state)
+TEST(free_in_progress, set_up, tear_down)
 {
 	struct world *w = *state;
 
@@ -730,26 +727,4 @@ static void test_free_in_progress(void **state)
 	run_until_job(w, 1);
 	w->systemd = systemd_free(w->systemd);
 	assert_int_equal(w->answers, 0);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_every_outcome, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_start_after_failures, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_start_while_it_reloads, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_kill_cancels_the_job, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_lost_connection, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_watched, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_restarted_for_ever, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_held, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_cannot_be_held, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_held_no_more, set_up, tear_down),
-		cmocka_unit_test(test_shared_mounts),
-		cmocka_unit_test_setup_teardown(test_another_configuration, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_no_bus, set_up, tear_down),
-		cmocka_unit_test_setup_teardown(test_free_in_progress, set_up, tear_down),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What a trace holds is what the core was given; a replay gives the same actions. */
 #include "tests/trace_read.h"
+#include "tests/unit/test.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -189,14 +186,13 @@ static void assert_same_config(const struct core_config *a, const struct core_co
 	assert_memory_equal(x, y, (size_t)(wx.at - x));
 }
 
-static void test_start(void **state)
+TEST(start, setup, teardown)
 {
 	struct trace_start *in = calloc(1, sizeof *in), *out = calloc(1, sizeof *out);
 	struct trace *trace;
 	struct trace_reader *reader;
 	struct trace_entry entry;
 
-	(void)state;
 	make_start(in);
 	assert_int_equal(trace_new(path, in, &trace), 0);
 	trace_free(trace);
@@ -273,11 +269,10 @@ static void check_ready(const struct core_event *e)
 }
 
 /* The queue of the agent keeps the text of each event that has one. */
-static void test_texts(void **state)
+TEST(texts, setup, teardown)
 {
 	struct core_event event = {.type = CORE_EVENT_TICK};
 
-	(void)state;
 	assert_null(trace_event_text(&event));
 	event.type = CORE_EVENT_FOUND;
 	assert_ptr_equal(trace_event_text(&event), &event.found.text);
@@ -285,7 +280,7 @@ static void test_texts(void **state)
 	assert_ptr_equal(trace_event_text(&event), &event.site_record.text);
 }
 
-static void test_events(void **state)
+TEST(events, setup, teardown)
 {
 	static const struct core_event events[] = {
 		{.type = CORE_EVENT_TICK},
@@ -326,7 +321,6 @@ static void test_events(void **state)
 	struct trace_reader *reader;
 	struct trace_entry e;
 
-	(void)state;
 	make_start(start);
 	assert_int_equal(trace_new(path, start, &trace), 0);
 	for (size_t i = 0; i < n; i++)
@@ -358,7 +352,7 @@ static void test_events(void **state)
 }
 
 /* Each field of its own value, so that none can stand for another. */
-static void test_kernel_events(void **state)
+TEST(kernel_events, setup, teardown)
 {
 	const struct probe_answer answer = {.incarnation = 1,
 					    .stamp = {2},
@@ -382,7 +376,6 @@ static void test_kernel_events(void **state)
 	struct trace_reader *reader;
 	struct trace_entry e;
 
-	(void)state;
 	events[0].probe.answer.grant = true;
 	events[1].probe.answer.gone = true;
 	events[2].probe.answer.leased = true;
@@ -413,7 +406,7 @@ static void test_kernel_events(void **state)
 	free(start);
 }
 
-static void test_disk_events(void **state)
+TEST(disk_events, setup, teardown)
 {
 	const struct disk_beat beats[2] = {{.incarnation = 1,
 					    .number = 2,
@@ -431,7 +424,6 @@ static void test_disk_events(void **state)
 	struct trace_reader *reader;
 	struct trace_entry e;
 
-	(void)state;
 	make_start(start);
 	assert_int_equal(trace_new(path, start, &trace), 0);
 	trace_event(
@@ -460,7 +452,7 @@ static void test_disk_events(void **state)
 	free(start);
 }
 
-static void test_volume_events(void **state)
+TEST(volume_events, setup, teardown)
 {
 	const struct core_event event = {.type = CORE_EVENT_VOLUME,
 					 .volume = {.copy = COPY_PARTIAL,
@@ -477,7 +469,6 @@ static void test_volume_events(void **state)
 	struct trace_reader *reader;
 	struct trace_entry e;
 
-	(void)state;
 	make_start(start);
 	assert_int_equal(trace_new(path, start, &trace), 0);
 	trace_event(trace, start->now, &event);
@@ -491,7 +482,7 @@ static void test_volume_events(void **state)
 }
 
 /* What no agent records is not let through. */
-static void test_events_out_of_range(void **state)
+TEST(events_out_of_range, setup, teardown)
 {
 	static const struct disk_beat bad[2] = {{.mode = NODE_MODE_COUNT_}};
 	static const struct core_event events[] = {
@@ -527,7 +518,6 @@ static void test_events_out_of_range(void **state)
 	};
 	struct trace_start *start = calloc(1, sizeof *start);
 
-	(void)state;
 	for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
 		struct trace *trace;
 		struct trace_reader *reader = NULL;
@@ -545,7 +535,7 @@ static void test_events_out_of_range(void **state)
 }
 
 /* From there on indexes mean what the new configuration says. */
-static void test_reconfigured(void **state)
+TEST(reconfigured, setup, teardown)
 {
 	const struct core_event verdict = {.type = CORE_EVENT_MONITOR,
 					   .monitor = {2, MONITOR_NORMAL, NULL}};
@@ -554,7 +544,6 @@ static void test_reconfigured(void **state)
 	struct trace_reader *reader;
 	struct trace_entry e;
 
-	(void)state;
 	make_start(start);
 	make_start(new);
 	new->config.n_monitors = 3;
@@ -582,13 +571,12 @@ static void test_reconfigured(void **state)
 	free(new);
 }
 
-static void test_too_many_levels(void **state)
+TEST(too_many_levels, setup, teardown)
 {
 	struct trace_start *start = calloc(1, sizeof *start);
 	struct trace_reader *reader;
 	struct trace *trace;
 
-	(void)state;
 	make_start(start);
 	start->config.nodes[1].n_fence_levels = FENCE_LEVELS_MAX + 1;
 	assert_int_equal(trace_new(path, start, &trace), 0);
@@ -598,14 +586,13 @@ static void test_too_many_levels(void **state)
 }
 
 /* The largest one there can be fits into an entry. */
-static void test_largest_config(void **state)
+TEST(largest_config, setup, teardown)
 {
 	struct trace_start *in = calloc(1, sizeof *in), *out = calloc(1, sizeof *out);
 	struct core_config *c = &in->config;
 	struct trace *trace;
 	struct trace_reader *reader;
 
-	(void)state;
 	make_start(in);
 	c->n_nodes = NODES_MAX;
 	c->n_groups = GROUPS_MAX;
@@ -777,7 +764,7 @@ static void replay(const struct history *expected)
 	free(start);
 }
 
-static void test_replay(void **state)
+TEST(replay, setup, teardown)
 {
 	struct trace_start *start = calloc(1, sizeof *start);
 	struct history *history = calloc(1, sizeof *history);
@@ -785,7 +772,6 @@ static void test_replay(void **state)
 	struct core_self_info info;
 	ha_time now;
 
-	(void)state;
 	make_start(start);
 	now = start->now;
 	make_side(&a, start, 0);
@@ -841,7 +827,7 @@ static void write_seed(const struct trace_start *start)
 	free_side(&b);
 }
 
-static void test_seed(void **state)
+TEST(seed, setup, teardown)
 {
 	struct trace_start *start = calloc(1, sizeof *start);
 	struct trace_reader *reader;
@@ -849,7 +835,6 @@ static void test_seed(void **state)
 	unsigned int n[CORE_EVENT_TYPE_COUNT_] = {0};
 	int r;
 
-	(void)state;
 	make_start(start);
 	start->config.takeover = TAKEOVER_FENCE;
 	start->config.arbiter = false;
@@ -872,7 +857,7 @@ static void test_seed(void **state)
 	free(start);
 }
 
-static void test_damage(void **state)
+TEST(damage, setup, teardown)
 {
 	static uint8_t bytes[16384];
 	struct trace_start *start = calloc(1, sizeof *start);
@@ -882,7 +867,6 @@ static void test_damage(void **state)
 	FILE *file;
 	size_t n;
 
-	(void)state;
 	make_start(start);
 	assert_int_equal(trace_new(path, start, &trace), 0);
 	trace_event(trace, start->now, &(struct core_event){.type = CORE_EVENT_TICK});
@@ -907,19 +891,4 @@ static void test_damage(void **state)
 	trace_close(reader);
 	assert_int_equal(trace_open("/nonexistent/trace", start, &reader), -ENOENT);
 	free(start);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		TEST(test_start),	 TEST(test_events),	     TEST(test_events_out_of_range),
-		TEST(test_reconfigured), TEST(test_too_many_levels), TEST(test_largest_config),
-		TEST(test_replay),	 TEST(test_damage),	     TEST(test_kernel_events),
-		TEST(test_disk_events),	 TEST(test_volume_events),   TEST(test_seed),
-		TEST(test_texts),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <setjmp.h>
-#include <cmocka.h>
 
 #include "util/codec.h"
+#include "tests/unit/test.h"
 #include "util/capability.h"
 #include "util/clock.h"
 #include "util/distance.h"
@@ -21,7 +17,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
-static void test_parse_u64(void **state)
+TEST(parse_u64)
 {
 	static const struct {
 		const char *text;
@@ -43,7 +39,6 @@ static void test_parse_u64(void **state)
 		{"99999999999999999999999", -ERANGE, 0},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		uint64_t v = 7;
 
@@ -52,7 +47,7 @@ static void test_parse_u64(void **state)
 	}
 }
 
-static void test_parse_duration(void **state)
+TEST(parse_duration)
 {
 	static const struct {
 		const char *text;
@@ -82,7 +77,6 @@ static void test_parse_duration(void **state)
 		{"", -EINVAL, 0},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
 		uint64_t v = 7;
 
@@ -92,7 +86,7 @@ static void test_parse_duration(void **state)
 }
 
 /* What is printed reads back as the same. */
-static void test_format_time_span(void **state)
+TEST(format_time_span)
 {
 	static const struct {
 		uint64_t us;
@@ -116,19 +110,17 @@ static void test_format_time_span(void **state)
 	};
 	char text[DURATION_STRLEN];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
 		assert_string_equal(format_time_span(text, cases[i].us), cases[i].text);
 }
 
-static void test_format_duration(void **state)
+TEST(format_duration)
 {
 	static const uint64_t values[] = {0,	    1,	      999,	  1000,
 					  1500,	    30000,    1000000,	  1200000,
 					  60000000, 90000000, 3600000000, 86400000000};
 	char text[DURATION_STRLEN];
 
-	(void)state;
 	for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
 		uint64_t v = 7;
 
@@ -139,9 +131,8 @@ static void test_format_duration(void **state)
 	assert_string_equal(format_duration(text, 7200000000), "2h");
 }
 
-static void test_parse_name(void **state)
+TEST(parse_name)
 {
-	(void)state;
 	assert_int_equal(parse_name("web-1.example_A"), 0);
 	assert_int_equal(parse_name("1234567890123456789012345678901"), 0);
 	assert_int_equal(parse_name("12345678901234567890123456789012"), -EINVAL);
@@ -180,7 +171,7 @@ static void code_thing(struct codec *c, struct thing *t)
 	codec_bytes(c, t->bytes, sizeof t->bytes);
 }
 
-static void test_codec(void **state)
+TEST(codec)
 {
 	static const uint8_t want[] = {'t', 'h', 1,  2,	 3,  4, 5,    6, 7, 8,	 9,   10,
 				       11,  12,	 13, 14, 15, 1, 0x0d, 0, 0, 'a', 'b', 'c'};
@@ -188,7 +179,6 @@ static void test_codec(void **state)
 				    true, true, {'a', 'b', 'c'}};
 	uint8_t data[sizeof want + 1];
 
-	(void)state;
 	for (size_t n = 0; n <= sizeof want; n++) {
 		struct codec w = codec_writer(data, n), r = codec_reader(want, n);
 		struct thing back = {0};
@@ -205,12 +195,11 @@ static void test_codec(void **state)
 }
 
 /* What is not as it was written is refused. */
-static void test_codec_refuses(void **state)
+TEST(codec_refuses)
 {
 	const struct thing thing = {.one = 1};
 	uint8_t data[24];
 
-	(void)state;
 	for (size_t at = 0; at < sizeof data; at++) {
 		struct codec w = codec_writer(data, sizeof data);
 		struct codec r = codec_reader(data, sizeof data);
@@ -225,14 +214,13 @@ static void test_codec_refuses(void **state)
 }
 
 /* A whole record that is looked for once. */
-static void test_codec_need(void **state)
+TEST(codec_need)
 {
 	uint8_t data[5] = {1, 2, 3, 4, 5}, one;
 	struct codec r = codec_reader(data, sizeof data);
 	struct codec part = codec_part(&r, 2);
 	uint64_t eight;
 
-	(void)state;
 	assert_false(codec_need(&part, 3));
 	assert_true(part.bad);
 	assert_true(codec_need(&r, 2));
@@ -243,20 +231,18 @@ static void test_codec_need(void **state)
 	assert_int_equal(codec_get_u8(&r), 0);
 }
 
-static void test_hashes(void **state)
+TEST(hashes)
 {
-	(void)state;
 	assert_int_equal(crc32c(0, "123456789", 9), 0xe3069283); /* RFC 3720's check value */
 	assert_int_equal(crc32c(crc32c(0, "1234", 4), "56789", 5), 0xe3069283);
 	assert_int_equal(hash64(HASH64_INIT, "a", 1), 0xaf63dc4c8601ec8c); /* FNV-1a's own */
 	assert_int_not_equal(hash64_u64(HASH64_INIT, 1), hash64_u64(HASH64_INIT, 256));
 }
 
-static void test_masks(void **state)
+TEST(masks)
 {
 	unsigned int n, seen = 0;
 
-	(void)state;
 	node_mask_for_each (n, node_bit(0) | node_bit(5) | node_bit(31))
 		seen = seen * 100 + n;
 	assert_int_equal(seen, 531);
@@ -264,11 +250,10 @@ static void test_masks(void **state)
 	assert_int_equal(node_mask_count(0xf0), 4);
 }
 
-static void test_time(void **state)
+TEST(time)
 {
 	ha_time a = {100}, b = {300};
 
-	(void)state;
 	assert_int_equal(ha_time_since(b, a), 200);
 	assert_int_equal(ha_time_since(a, b), 0);
 	assert_int_equal(ha_time_add(a, UINT64_MAX).us, UINT64_MAX); /* never, not wrapped */
@@ -278,12 +263,11 @@ static void test_time(void **state)
 	assert_true(clock_wall_us() > 1600000000000000);
 }
 
-static void test_ratelimit(void **state)
+TEST(ratelimit)
 {
 	struct log_ratelimit limit = {0};
 	unsigned int suppressed = 99, let_through = 0;
 
-	(void)state;
 	for (int i = 0; i < 100; i++)
 		let_through += log_ratelimit(&limit, LOG_RATELIMIT_INTERVAL_US + 1, &suppressed);
 	assert_int_equal(let_through, LOG_RATELIMIT_BURST);
@@ -291,7 +275,7 @@ static void test_ratelimit(void **state)
 	assert_int_equal(suppressed, 100 - LOG_RATELIMIT_BURST);
 }
 
-static void test_printable(void **state)
+TEST(printable)
 {
 	static const struct {
 		const char *text;
@@ -301,14 +285,12 @@ static void test_printable(void **state)
 		{"\xc3", false}, {"\x1b[1m", false},	 {"a\xff", false},
 	};
 
-	(void)state;
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
 		assert_int_equal(utf8_is_printable(rows[i].text), rows[i].printable);
 }
 
-static void test_utf8_part(void **state)
+TEST(utf8_part)
 {
-	(void)state;
 	assert_int_equal(utf8_part("abc", 3, 5), 3);
 	assert_int_equal(utf8_part("abc", 3, 2), 2);
 	assert_int_equal(utf8_part("a\xc3\xa4z", 4, 2), 1); /* not within the second one */
@@ -347,9 +329,8 @@ static int drop_all_but(uint64_t kept)
 	return status;
 }
 
-static void test_capabilities(void **state)
+TEST(capabilities)
 {
-	(void)state;
 	if (geteuid() != 0)
 		skip(); /* there is nothing to give up */
 	assert_int_equal(drop_all_but(0), 0);
@@ -357,9 +338,8 @@ static void test_capabilities(void **state)
 	assert_int_equal(drop_all_but(CAPABILITY(CAP_KILL) | CAPABILITY(CAP_BPF)), 0);
 }
 
-static void test_edit_distance(void **state)
+TEST(edit_distance)
 {
-	(void)state;
 	assert_int_equal(edit_distance("ip", "ip"), 0);
 	assert_int_equal(edit_distance("ipp", "ip"), 1);
 	assert_int_equal(edit_distance("", "abc"), 3);
@@ -368,12 +348,11 @@ static void test_edit_distance(void **state)
 }
 
 /* A name or a path that somebody sends is no line of its own. */
-static void test_log_lines(void **state)
+TEST(log_lines)
 {
 	char text[128] = "";
 	FILE *out = fmemopen(text, sizeof text, "w");
 
-	(void)state;
 	assert_non_null(out);
 	log_set_name("t");
 	log_set_output(out);
@@ -381,28 +360,4 @@ static void test_log_lines(void **state)
 	log_set_output(NULL);
 	(void)fclose(out);
 	assert_string_equal(text, "t: /x?<0>the cluster is down by user ?[2Jeve\n");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_edit_distance),
-		cmocka_unit_test(test_log_lines),
-		cmocka_unit_test(test_parse_u64),
-		cmocka_unit_test(test_parse_duration),
-		cmocka_unit_test(test_format_duration),
-		cmocka_unit_test(test_format_time_span),
-		cmocka_unit_test(test_parse_name),
-		cmocka_unit_test(test_codec),
-		cmocka_unit_test(test_codec_refuses),
-		cmocka_unit_test(test_codec_need),
-		cmocka_unit_test(test_hashes),
-		cmocka_unit_test(test_masks),
-		cmocka_unit_test(test_time),
-		cmocka_unit_test(test_ratelimit),
-		cmocka_unit_test(test_printable),
-		cmocka_unit_test(test_utf8_part),
-		cmocka_unit_test(test_capabilities),
-	};
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The verdict as a table: what happened to a healthy three-node cluster, and what is said. */
 #include "report/verdict.h"
+#include "tests/unit/test.h"
 
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -1319,11 +1316,10 @@ static bool has_reason(const struct verdict *v, const char *part)
 	return false;
 }
 
-static void test_table(void **state)
+TEST(table)
 {
 	unsigned int bad = 0;
 
-	(void)state;
 	for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
 		struct verdict_facts facts;
 		struct verdict verdict;
@@ -1455,13 +1451,12 @@ static void check_always(const struct verdict_facts *f, const struct verdict *v)
 }
 
 /* A service that is down is never said to be up, nor one that is served to be down. */
-static void test_always(void **state)
+TEST(always)
 {
 	static struct verdict_facts facts;
 	static struct verdict verdict;
 	unsigned int seen[VERDICT_LEVEL_COUNT_] = {0};
 
-	(void)state;
 	for (uint64_t seed = 1; seed <= 20000; seed++) {
 		struct rng r = {seed};
 
@@ -1500,9 +1495,8 @@ static void by_nobody(struct verdict_facts *f)
 }
 
 /* What is no healthy service is in the first line. */
-static void test_first_line(void **state)
+TEST(first_line)
 {
-	(void)state;
 	check_text(owner_silent, "1 of 2 groups does not answer (nodes 5 of 5)");
 	check_text(resources_stopped, "1 of 2 groups is stopped by command (nodes 5 of 5)");
 	check_text(resource_stopped, "1 of 2 groups is partly stopped by command (nodes 5 of 5)");
@@ -1518,12 +1512,11 @@ static void test_first_line(void **state)
 				     "(groups 2 of 2, nodes 3 of 5)");
 }
 
-static void test_text(void **state)
+TEST(text)
 {
 	struct verdict_facts facts;
 	struct verdict v;
 
-	(void)state;
 	healthy(&facts);
 	verdict_judge(&facts, &v);
 	assert_string_equal(v.text, "all groups are online (groups 2 of 2, nodes 5 of 5)");
@@ -1543,12 +1536,11 @@ static void test_text(void **state)
 }
 
 /* The most important reasons come first, and a last line says that there are more. */
-static void test_many_reasons(void **state)
+TEST(many_reasons)
 {
 	struct verdict_facts f;
 	struct verdict v;
 
-	(void)state;
 	healthy(&f);
 	f.n_groups = 40;
 	for (uint16_t g = 0; g < f.n_groups; g++) {
@@ -1568,12 +1560,11 @@ static void test_many_reasons(void **state)
 }
 
 /* Of most nodes only the kernels are left: they keep what runs, and can decide nothing. */
-static void test_silent_members(void **state)
+TEST(silent_members)
 {
 	static struct verdict_facts f;
 	struct verdict v;
 
-	(void)state;
 	healthy(&f);
 	f.nodes[2].state = f.nodes[3].state = PEER_SILENT; /* the next view is near */
 	verdict_judge(&f, &v);
@@ -1583,15 +1574,4 @@ static void test_silent_members(void **state)
 	assert_int_equal(v.level, VERDICT_UNPROTECTED);
 	assert_non_null(
 		strstr(v.reasons[0], "does not respond on n3, n4, n5 (2 of 5 votes present)"));
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_table),	       cmocka_unit_test(test_always),
-		cmocka_unit_test(test_text),	       cmocka_unit_test(test_many_reasons),
-		cmocka_unit_test(test_silent_members), cmocka_unit_test(test_first_line),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The agent's side of this node's copies of volumes. Its program is this one. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <cmocka.h>
 
 #include "agent/peers/volumes.h"
 #include "tests/unit/host_world.h"
+#include "tests/unit/test.h"
 #include "util/clock.h"
 #include "util/program.h"
 
@@ -156,7 +153,7 @@ static struct core_event next(struct fixture *f)
 	return item.event;
 }
 
-static void test_reports(void **state)
+TEST(reports, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct core_event e = next(f);
@@ -204,7 +201,7 @@ static void expect(struct fixture *f, const char *name, const char *answer)
 	assert_string_equal(f->answer, answer);
 }
 
-static void test_orders(void **state)
+TEST(orders, setup, teardown)
 {
 	struct fixture *f = *state;
 
@@ -231,7 +228,7 @@ static void tell_pair(struct fixture *f)
 }
 
 /* Rule U17: the copy here goes to n3, and comes back. The program has forgotten it meanwhile. */
-static void test_moves(void **state)
+TEST(moves, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct volume_config *v = &f->config.volumes[1];
@@ -263,13 +260,7 @@ static void test_moves(void **state)
 
 int main(int argc, char **argv)
 {
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup_teardown(test_reports, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_orders, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_moves, setup, teardown),
-	};
-
 	if (argc > 1 && strcmp(argv[1], "watch") == 0)
 		return be_program();
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

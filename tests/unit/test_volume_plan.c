@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What DRBD's events say of a copy, and what is done next about it. */
 #include "volume/plan.h"
+#include "tests/unit/test.h"
 
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 static struct drbd *find(uint32_t id, bool site, void *userdata)
 {
@@ -23,7 +21,7 @@ static enum events_news take(struct drbd *d, const char *text)
 }
 
 /* As drbdsetup-84 of drbd-utils 9.22 prints them. */
-static void test_events_84(void **)
+TEST(events_84)
 {
 	struct drbd d = {0};
 
@@ -59,7 +57,7 @@ static void test_events_84(void **)
 	assert_true(!d.up && !d.split);
 }
 
-static void test_events_9(void **)
+TEST(events_9)
 {
 	struct drbd d = {0};
 
@@ -75,7 +73,7 @@ static void test_events_9(void **)
 }
 
 /* As the module 8.4.11 prints it. */
-static void test_file_84(void **)
+TEST(file_84)
 {
 	static const char text[] =
 		"version: 8.4.11 (api:1/proto:86-101)\nsrcversion: 38031647EEF756E2E7AF5CF \n\n"
@@ -109,7 +107,7 @@ static void test_file_84(void **)
 }
 
 /* As `drbdsetup show` of 8.4 and 9 prints it. */
-static void test_path(void **)
+TEST(path)
 {
 	char old[] = "resource hf-7 {\n    options {\n    }\n    net {\n        cram-hmac-alg   \t"
 		     "\"sha256\";\n        shared-secret   \t\"0123\";\n    }\n    _remote_host {\n"
@@ -136,7 +134,7 @@ static void test_path(void **)
 }
 
 /* What is none of ours, or none of DRBD's. */
-static void test_events_of_others(void **)
+TEST(events_of_others)
 {
 	static const char *const lines[] = {
 		"",
@@ -187,7 +185,7 @@ static struct copy calm(void)
 	};
 }
 
-static void test_life(void **)
+TEST(life)
 {
 	struct copy c = calm();
 
@@ -226,7 +224,7 @@ static void test_life(void **)
 }
 
 /* Rule U17: what is here may be of a former copy. Who has the volume tells the one that goes. */
-static void test_moved(void **)
+TEST(moved)
 {
 	struct copy c = calm();
 	struct volume_report r;
@@ -248,7 +246,7 @@ static void test_moved(void **)
 	assert_int_equal(plan_next(&c), STEP_LEAVE);
 }
 
-static void test_end(void **)
+TEST(end)
 {
 	struct copy c = calm();
 
@@ -267,7 +265,7 @@ static void test_end(void **)
 }
 
 /* Rule U4. */
-static void test_go_on(void **)
+TEST(go_on)
 {
 	struct copy c = calm();
 
@@ -288,7 +286,7 @@ static void test_go_on(void **)
 }
 
 /* Two empty copies, and one node of the two that says so. */
-static void test_empty(void **)
+TEST(empty)
 {
 	struct copy c = calm();
 
@@ -301,7 +299,7 @@ static void test_empty(void **)
 }
 
 /* A leave is carried out when the kernel is as it says, and nothing older is under way. */
-static void test_carried_out(void **)
+TEST(carried_out)
 {
 	struct copy c = calm();
 	struct volume_report r;
@@ -320,7 +318,7 @@ static void test_carried_out(void **)
 	assert_false(r.connected || r.in_sync);
 }
 
-static void test_report(void **)
+TEST(report)
 {
 	static const struct {
 		enum disk disk;
@@ -403,7 +401,7 @@ static void replay(const char *path)
 
 /* A copy that was not looked at yet may have been written alone: nothing is said of it before. */
 /* Rule U14a: the data of a snapshot come first, and again for whoever has the volume next. */
-static void test_back(void **)
+TEST(back)
 {
 	struct copy c = {.listed = true,
 			 .drbd = {.up = true, .promoted = true, .disk = DISK_NEWEST}};
@@ -427,7 +425,7 @@ static void test_back(void **)
 	assert_true(plan_report_pair(&c, &report) && !report.back);
 }
 
-static void test_pair_is_known(void **)
+TEST(pair_is_known)
 {
 	struct volume_pair_report report;
 	struct copy c = calm();
@@ -450,7 +448,7 @@ static void test_pair_is_known(void **)
 }
 
 /* Who is to give way after a split says so when it connects, and is not in use then. */
-static void test_giving_way(void **)
+TEST(giving_way)
 {
 	struct copy c = calm();
 	struct copy_pair *p = &c.pair;
@@ -478,32 +476,8 @@ static void test_giving_way(void **)
 	assert_int_equal(plan_pair(&c), STEP_PART);
 }
 
-static void test_recorded(void **)
+TEST(recorded)
 {
 	replay("tests/volume/recorded/owner");
 	replay("tests/volume/recorded/copy");
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_events_84),
-		cmocka_unit_test(test_events_9),
-		cmocka_unit_test(test_file_84),
-		cmocka_unit_test(test_path),
-		cmocka_unit_test(test_events_of_others),
-		cmocka_unit_test(test_life),
-		cmocka_unit_test(test_moved),
-		cmocka_unit_test(test_end),
-		cmocka_unit_test(test_go_on),
-		cmocka_unit_test(test_empty),
-		cmocka_unit_test(test_carried_out),
-		cmocka_unit_test(test_report),
-		cmocka_unit_test(test_pair_is_known),
-		cmocka_unit_test(test_back),
-		cmocka_unit_test(test_giving_way),
-		cmocka_unit_test(test_recorded),
-	};
-
-	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,11 +2,11 @@
 /* When the agent's own watchdog is fed (rules W1 to W5), over a device that exists only here: it
  * counts, and says when it would have reset the machine. */
 #include "agent/guard/watchdog_guard.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/watchdog.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -15,7 +15,6 @@
 #include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include <cmocka.h>
 
 #define FD     42
 #define SECOND 1000000ULL
@@ -193,11 +192,10 @@ static void pass(uint64_t us)
 }
 
 /* W2: by progress and a lease, a quarter of its time apart. */
-static void test_fed(void **state)
+TEST(fed, setup)
 {
 	struct guard g;
 
-	(void)state;
 	open_guard(&g, 4);
 	assert_int_equal(device.timeout_s, 4);
 	assert_int_equal(serve(&g, true, false, now.us + 1), GUARD_SAME);
@@ -223,11 +221,10 @@ static void test_fed(void **state)
 	assert_int_equal(device.n, 0); /* it is never written to before its end */
 }
 
-static void test_not_fed_without_progress(void **state)
+TEST(not_fed_without_progress, setup)
 {
 	struct guard g;
 
-	(void)state;
 	open_guard(&g, 4);
 	for (int i = 0; i < 39; i++) {
 		pass(SECOND / 10);
@@ -240,12 +237,11 @@ static void test_not_fed_without_progress(void **state)
 }
 
 /* Said once, until everything is OFFLINE, or was between two looks: a lease begins then (L8). */
-static void test_silent(void **state)
+TEST(silent, setup)
 {
 	struct guard g;
 	uint64_t last_us;
 
-	(void)state;
 	open_guard(&g, 4);
 	pass(SECOND);
 	(void)serve(&g, true, false, now.us + 1);
@@ -281,11 +277,10 @@ static void test_silent(void **state)
 
 /* The clock was looked at, then this process was not run: what it fed then was not its to feed.
  * The device gets what was left, to the second. */
-static void test_fed_too_late(void **state)
+TEST(fed_too_late, setup)
 {
 	struct guard g;
 
-	(void)state;
 	open_guard(&g, 10);
 	pass(3 * SECOND);
 	device.feed_takes_us = 2 * SECOND;
@@ -310,14 +305,13 @@ static void test_fed_too_late(void **state)
 }
 
 /* W1, W3: what it really takes counts. */
-static void test_times(void **state)
+TEST(times, setup)
 {
 	const struct watchdog_times times = {.timeout_s = 5, .most_s = 6};
 	char error[WATCHDOG_WHY] = "";
 	struct watchdog w;
 	struct guard g;
 
-	(void)state;
 	device.step_s = 2;
 	assert_int_equal(watchdog_open(&io, "/dev/watchdog9", times, &w, error), 0);
 	assert_int_equal(w.timeout_s, 6);
@@ -347,11 +341,10 @@ static void test_times(void **state)
 }
 
 /* One that ticks is not fed by being taken over. */
-static void test_taken_over(void **state)
+TEST(taken_over, setup)
 {
 	struct guard g;
 
-	(void)state;
 	device.counts = true;
 	device.timeout_s = 5;
 	device.fed_us = now.us - 4 * SECOND;
@@ -364,13 +357,12 @@ static void test_taken_over(void **state)
 }
 
 /* By its descriptor: not even its time is touched before it may be fed. */
-static void test_adopted(void **state)
+TEST(adopted, setup)
 {
 	struct watchdog_times times = {.timeout_s = 5, .most_s = 5};
 	struct watchdog w;
 	struct guard g;
 
-	(void)state;
 	device.counts = true;
 	device.timeout_s = 9;
 	device.fed_us = now.us;
@@ -397,11 +389,10 @@ static void test_adopted(void **state)
 }
 
 /* A device that fails is said once, and tried again sooner than it barks. */
-static void test_device_fails(void **state)
+TEST(device_fails, setup)
 {
 	struct guard g;
 
-	(void)state;
 	open_guard(&g, 4);
 	pass(SECOND);
 	device.feed_error = EIO;
@@ -419,11 +410,10 @@ static void test_device_fails(void **state)
 }
 
 /* W4 */
-static void test_closed(void **state)
+TEST(closed, setup)
 {
 	struct guard g;
 
-	(void)state;
 	open_guard(&g, 4);
 	guard_close(&g);
 	assert_string_equal(device.written, "V");
@@ -439,11 +429,10 @@ static void test_closed(void **state)
 }
 
 /* W5 */
-static void test_reset_now(void **state)
+TEST(reset_now, setup)
 {
 	struct guard g;
 
-	(void)state;
 	open_guard(&g, 10);
 	guard_reset(&g);
 	assert_int_equal(device.timeout_s, 1);
@@ -472,12 +461,11 @@ static void test_reset_now(void **state)
 	assert_true(reset());
 }
 
-static void test_panic(void **state)
+TEST(panic, setup)
 {
 	char governor[8] = "";
 	struct guard g;
 
-	(void)state;
 	open_guard(&g, 10);
 	assert_false(guard_panic(&g));
 	assert_int_equal(device.timeout_s, 2);
@@ -501,13 +489,12 @@ static void test_panic(void **state)
 }
 
 /* Another process has it: found by what it has open, not by a name that it may have had. */
-static void test_holder(void **state)
+TEST(holder, setup)
 {
 	char path[] = "/tmp/holdfast-watchdog-XXXXXX", who[48] = "", expected[48];
 	int fd = mkstemp(path), go[2];
 	pid_t child;
 
-	(void)state;
 	assert_true(fd >= 0);
 	close(fd);
 	assert_false(watchdog_holder(path, who, sizeof who));
@@ -539,24 +526,4 @@ static void test_holder(void **state)
 	assert_string_equal(who, expected);
 	close(fd);
 	unlink(path);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_fed, setup),
-		cmocka_unit_test_setup(test_not_fed_without_progress, setup),
-		cmocka_unit_test_setup(test_silent, setup),
-		cmocka_unit_test_setup(test_fed_too_late, setup),
-		cmocka_unit_test_setup(test_times, setup),
-		cmocka_unit_test_setup(test_taken_over, setup),
-		cmocka_unit_test_setup(test_adopted, setup),
-		cmocka_unit_test_setup(test_device_fails, setup),
-		cmocka_unit_test_setup(test_closed, setup),
-		cmocka_unit_test_setup(test_reset_now, setup),
-		cmocka_unit_test_setup(test_panic, setup),
-		cmocka_unit_test_setup(test_holder, setup),
-	};
-
-	return cmocka_run_group_tests_name("watchdog", tests, NULL, NULL);
 }

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* A watchdog device that exists only here, as userspace feeds it. */
 #include "util/watchdog.h"
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <linux/watchdog.h>
-#include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <string.h>
-#include <cmocka.h>
 
 struct device {
 	int open_error;
@@ -115,12 +114,11 @@ static int setup(void **state)
 	return 0;
 }
 
-static void test_life(void **state)
+TEST(life, setup)
 {
 	struct watchdog w;
 	char error[WATCHDOG_WHY] = "";
 
-	(void)state;
 	assert_int_equal(open_it(60, 4, &w, error), 0);
 	assert_int_equal(device.timeout_s, 60);
 	assert_int_equal(watchdog_feed(&w), 0);
@@ -139,12 +137,11 @@ static void test_life(void **state)
 	assert_true(device.opened == 1 && device.closed == 1);
 }
 
-static void test_refusals(void **state)
+TEST(refusals, setup)
 {
 	struct watchdog w = {.fd = 7};
 	char error[WATCHDOG_WHY] = "";
 
-	(void)state;
 	device.open_error = EBUSY;
 	assert_int_equal(open_it(60, 4, &w, error), -EBUSY);
 	assert_string_equal(error, "/dev/watchdog9 is in use by another program");
@@ -161,12 +158,11 @@ static void test_refusals(void **state)
 
 /* A device that cannot wait from one good check to the next would reset a machine that is well:
  * it is told to stop again. */
-static void test_time_that_it_does_not_take(void **state)
+TEST(time_that_it_does_not_take, setup)
 {
 	struct watchdog w;
 	char error[WATCHDOG_WHY] = "";
 
-	(void)state;
 	device.most_s = 16;
 	assert_int_equal(open_it(300, 61, &w, error), -ERANGE);
 	assert_string_equal(error, "/dev/watchdog9 takes 16 s at most, 61 s are needed");
@@ -185,27 +181,14 @@ static void test_time_that_it_does_not_take(void **state)
 	assert_string_equal(device.written, "V");
 }
 
-static void test_one_that_cannot_be_stopped_is_used(void **state)
+TEST(one_that_cannot_be_stopped_is_used, setup)
 {
 	struct watchdog w;
 	char error[WATCHDOG_WHY] = "";
 
-	(void)state;
 	device.no_magic = true;
 	assert_int_equal(open_it(60, 4, &w, error), 0);
 	assert_false(w.closes);
 	watchdog_close(&w);
 	assert_int_equal(device.closed, 1);
-}
-
-int main(void)
-{
-	const struct CMUnitTest tests[] = {
-		cmocka_unit_test_setup(test_life, setup),
-		cmocka_unit_test_setup(test_refusals, setup),
-		cmocka_unit_test_setup(test_time_that_it_does_not_take, setup),
-		cmocka_unit_test_setup(test_one_that_cannot_be_stopped_is_used, setup),
-	};
-
-	return cmocka_run_group_tests_name("watchdog_device", tests, NULL, NULL);
 }
