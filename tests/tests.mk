@@ -8,6 +8,14 @@ $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/unit/*.c tests/bench/*.c)): | cmock
 cmocka: libraries
 	$(Q)pkg-config --exists cmocka || packaging/install-deps check
 UNIT_TESTS := $(patsubst tests/unit/%.c,$(B)/test/%,$(wildcard tests/unit/test_*.c))
+# So is tests/stories/X.story, as test_story_X.
+STORIES := $(patsubst tests/stories/%.story,test_story_%,$(wildcard tests/stories/*.story))
+UNIT_TESTS += $(STORIES:%=$(B)/test/%)
+$(STORIES:%=$(B)/obj/tests/unit/%.c): $(B)/obj/tests/unit/test_story_%.c: tests/stories/%.story tests/stories/translate $(wildcard tests/stories/*.words)
+	$(call say,GEN,$@)mkdir -p $(@D); tests/stories/translate $< >$@
+$(STORIES:%=$(B)/obj/tests/unit/%.o): WARN += -Wno-conversion -Wno-sign-conversion -Wno-override-init -Wno-shadow -Wno-parentheses
+$(STORIES:%=$(B)/obj/tests/unit/%.o): %.o: %.c | cmocka
+	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 $(B)/test/test_%: $(B)/obj/tests/unit/test_%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
 	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS) $(CURL_LIBS) $(PQ_LIBS))
 check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files

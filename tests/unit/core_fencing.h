@@ -139,12 +139,4 @@ static inline void leave(struct world *w, uint8_t node)
 	step(w, node, &(struct core_event){.type = CORE_EVENT_LEAVE});
 }
 
-/* Each way between the nodes of `half` and the others. */
-static inline void split(struct world *w, node_mask half, bool cut)
-{
-	for (uint8_t i = 0; i < w->n; i++)
-		for (uint8_t k = 0; k < w->n; k++)
-			w->cut[i][k] = cut && node_mask_has(half, i) != node_mask_has(half, k);
-}
-
 #endif

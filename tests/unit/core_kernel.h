@@ -12,6 +12,7 @@
 #include "hb/bpf/writer.h"
 #include "include/core.h"
 #include "tests/kernel_probe.h"
+#include "tests/unit/test.h"
 
 #define NOTES 512
 

@@ -864,13 +864,26 @@ static inline void world_free(struct world *w)
 	free(w);
 }
 
-static inline int owner(const struct world *w)
+/* Where all resources of a group run, with an agent and a valid lease; -1. */
+static inline int owner_of(const struct world *w, uint16_t group)
 {
-	for (uint8_t i = 0; i < w->n; i++)
-		if (!w->dead[i] && !w->frozen[i] && w->running[i][0] && w->running[i][1] &&
+	for (uint8_t i = 0; i < w->n; i++) {
+		unsigned int has = 0, runs = 0;
+
+		for (uint16_t r = 0; r < w->config.n_resources; r++) {
+			has += w->config.resources[r].group == group;
+			runs += w->config.resources[r].group == group && w->running[i][r];
+		}
+		if (has && runs == has && !w->dead[i] && !w->frozen[i] &&
 		    ha_time_before(w->now, w->lease[i]))
 			return i;
+	}
 	return -1;
+}
+
+static inline int owner(const struct world *w)
+{
+	return owner_of(w, 0);
 }
 
 static inline bool on_0(const struct world *w)
@@ -887,6 +900,25 @@ static inline void isolate(struct world *w, uint8_t node, bool cut)
 {
 	for (uint8_t i = 0; i < w->n; i++)
 		w->cut[i][node] = w->cut[node][i] = cut;
+}
+
+/* Each way between the nodes of `half` and the others. */
+static inline void split(struct world *w, node_mask half, bool cut)
+{
+	for (uint8_t i = 0; i < w->n; i++)
+		for (uint8_t k = 0; k < w->n; k++)
+			w->cut[i][k] = cut && node_mask_has(half, i) != node_mask_has(half, k);
+}
+
+/* The core of node `i` goes on with what is configured now. */
+static inline void reconfigure(struct world *w, uint8_t i)
+{
+	struct core *core;
+
+	w->config.self = i;
+	assert_int_equal(core_reconfigure(w->core[i], &w->config, &core), 0);
+	core_free(w->core[i]);
+	w->core[i] = core;
 }
 
 static inline void request(struct world *w, uint8_t at, uint8_t kind, uint8_t target)

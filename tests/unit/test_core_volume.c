@@ -767,7 +767,7 @@ TEST(only_the_group_is_given)
 	world_free(w);
 }
 
-static void reconfigure(struct world *w)
+static void reconfigure_all(struct world *w)
 {
 	for (uint8_t i = 0; i < w->n; i++) {
 		struct core_config mine = w->config;
@@ -786,7 +786,7 @@ static node_mask use_volume(struct world *w, uint16_t resource)
 	node_mask given = 0;
 
 	w->config.volumes[0].resource = resource;
-	reconfigure(w);
+	reconfigure_all(w);
 	for (uint64_t at = 0; at < SECOND; at += 500) {
 		run(w, 500);
 		given |= node_bit(info_at(w, 0).intent.by);
@@ -839,7 +839,7 @@ TEST(a_copy_moves)
 
 		drbd.serves = true;
 		w->config.volumes[0].copies = 1 | 4;
-		reconfigure(w);
+		reconfigure_all(w);
 		drbd.cut = true; /* by the node that has it in use */
 		run(w, SECOND);
 		assert_int_equal(current(w), 1);

@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Single resources, groups that wait, orders to all (rules G12, G13, O1, O3).
+use groups
+
+define started: two groups on 3 nodes; start all
+
+# ---- G12 ----
+
+story a resource is stopped with what depends on it, and started with what it depends on
+	started; clear n_stopped
+	order RESOURCE_STOP of r0 -> ACCEPTED
+	n_stopped = 2; stopped[0] = r1; stopped[1] = r0; g0.intent.stopped[0] = {r0,r1}
+	g0 is online on n0 # with what is left: nothing
+	order RESOURCE_STOP of r0 -> NOTHING_TO_DO
+	# it stays so elsewhere
+	order GROUP_MOVE of g0 to n1 -> ACCEPTED; g0 is online on n1; n1 runs none of r0 r1
+	order RESOURCE_START of r1 -> ACCEPTED; g0 is online on n1; n1 runs r0 r1
+	order RESOURCE_START of r1 -> NOTHING_TO_DO
+	# the one on top alone; a start of the group clears all, in place
+	order RESOURCE_STOP of r1 -> ACCEPTED; n1 runs r0; not n1 runs r1
+	order GROUP_START of g0 -> ACCEPTED; n1 runs r0 r1
+	no event GROUP_FAILED
+	order RESOURCE_STOP of r4 -> BAD_TARGET
+
+story one resource of a stopped group is started
+	two groups on 3 nodes; give g0 autostart=no; start all
+	g0.intent.wanted = WANTED_OFFLINE
+	order RESOURCE_STOP of r0 -> NOTHING_TO_DO
+	order RESOURCE_START of r0 -> ACCEPTED; g0 is online on n0; n0 runs r0; not n0 runs r1
+	order GROUP_START of g0 -> ACCEPTED; n0 runs r0 r1
+
+define $kind brings g0 to $n
+	order $kind of g0 to $n -> ACCEPTED; g0 is online on $n; last GROUP_PLACED has group g0
+
+story the event names the node that had the group until then
+	started
+	for from,to in n0,n1 n1,n2 n2,n0
+		GROUP_MOVE brings g0 to $to; last GROUP_PLACED has arg[1] $from
+	order GROUP_STOP of g0 -> ACCEPTED
+	GROUP_START brings g0 to n1; last GROUP_PLACED has arg[1] nobody
+
+story an address that is handed over is not asked for again (G29)
+	started; not proven[n0]
+	for n in n1 n2: GROUP_MOVE brings g0 to $n; proven[$n]
+	order RESOURCE_STOP of r1 -> ACCEPTED; order RESOURCE_START of r1 -> ACCEPTED
+	n2 runs r1; not proven[n2]
+	# nobody was to have it: anybody may have taken it
+	order GROUP_STOP of g0 -> ACCEPTED; GROUP_START brings g0 to n1; not proven[n1]
+
+story a start that has failed says nothing of other hosts
+	two groups on 3 nodes; set fail_start[n0]=yes; start all
+	g0 is online on n1; not proven[n1]
+
+story which resources are stopped is kept by their names (P5)
+	started; order RESOURCE_STOP of r3 -> ACCEPTED
+	power off all; wait 1s
+	# the first group is gone, and the second one has one more below
+	configure n_groups=1 g0=config.g1 n_resources=3 r1=config.r2 r2=config.r3
+	clear config.r0; give r0 name="new" start_timeout_us=1s stop_timeout_us=1s
+	give r1 group=g0; give r2 group=g0 deps=[r1]
+	start all; wait 1s
+	g0 is online on n0; g0.intent.stopped[0] = {r2}; n0 runs r0 r1; not n0 runs r2
+
+story a stop that failed is never followed by a start elsewhere without a proof
+	started; set stuck[n0]={r1}
+	order RESOURCE_STOP of r1 -> ACCEPTED; n0.r1 = RESOURCE_STOP_FAILED
+	g0 is online on n0; n0 runs r0 # the rest of it
+	isolate n0; wait 2s; g0 nowhere; n1.g0.may_run_on = n0
+	n1.g1.current = n1 # the other group has its proof by lease
+	power off n0; n1 gets FENCED node=n0 incarnation=n0.incarnation
+	wait 1s; g0 is online on n1
+
+# ---- G13 ----
+
+define g1 waits for g0 [with $settings...]
+	two groups on 3 nodes; give g0 autostart=no
+	give g1 start_after=[g0] start_wait_us=10s $settings; start all
+
+story a group waits for another one
+	g1 waits for g0; g1 is blocked by WAIT; g1.waits_for = g0; event GROUP_WAITING once
+	order GROUP_START of g0 -> ACCEPTED
+	g0 is online on n0; g1 is online on n0; g1.waits_for = UINT16_MAX
+	# a failover waits too: the first one cannot start any more
+	set broken[n1]={r0} broken[n2]={r0}; power off n0; wait 2s; g1 is blocked by WAIT
+
+story it gives up waiting, until a command
+	g1 waits for g0; wait 11s
+	g1 is blocked by WAIT_FAILED; g1.waits_for = g0; event GROUP_WAIT_TIMEOUT once
+	order GROUP_START of g0; wait 1s; g1 is not online; g1 is blocked by WAIT_FAILED
+	order GROUP_START of g1 -> ACCEPTED; g1 is online on n0
+
+story it starts all the same when it has waited
+	g1 waits for g0 with start_wait_continue=yes
+	wait 8s; g1 is not online
+	wait 3s; g1 is online on n0; event GROUP_WAIT_TIMEOUT once
+
+story it waits for the other one on its node
+	two groups on 3 nodes; give g0 nodes=[n1,n2]
+	give g1 start_after=[g0] start_same_node=yes start_wait_us=100s
+	start all; g0 is online on n1; g1 is online on n1
+	power off n1; wait 1s; g0 is online on n2; g1 is online on n2
+
+# And g1 takes its time.
+define at a stop of $occasion g0 waits $time for g1
+	two groups on 3 nodes
+	give g0 stop_after=[g1] stop_wait_when=STOP_WAIT_$occasion stop_wait_us=$time
+	start all; set stuck[n0]={r3}
+define stop both: order GROUP_STOP of g1; order GROUP_STOP of g0
+
+story a stop waits for another group
+	at a stop of GROUP g0 waits 60s for g1
+	stop both; answer ACCEPTED
+	g0.intent.wanted = WANTED_OFFLINE; g0.waits_for = g1; g0 is online on n0
+	set stuck[n0]={}; wait 31s # until the stop is tried again
+	n0 runs none of r0..r3
+
+story a stop does not wait for ever
+	at a stop of GROUP g0 waits 10s for g1; stop both
+	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0 # a change of mind, in place
+	order GROUP_STOP of g0; wait 8s; g0 is online on n0
+	wait 3s; n0 runs none of r0 r1; event GROUP_WAIT_TIMEOUT once
+
+story a stop does not wait on another occasion
+	at a stop of CLUSTER g0 waits 60s for g1; stop both; n0 runs none of r0 r1
+
+story the end of a lease waits for nothing
+	at a stop of GROUP g0 waits 60s for g1; stop both; n0 runs r0
+	isolate n0; wait 200ms; n0 runs none of r0 r1
+
+story the stop of a node waits
+	at a stop of NODE g0 waits 60s for g1
+	order NODE_STOP for n0; g0 is online on n0
+	set stuck[n0]={}; wait 31s; g0 is online on n1; g1 is online on n1
+
+# ---- O1, O3 ----
+
+story a restart tells its own time, not that since the group came here
+	started; wait 10s; let before = seen[EVENT_GROUP_ONLINE]
+	r1 is lost on n0; wait 1s
+	seen[EVENT_GROUP_ONLINE] > before; last[EVENT_GROUP_ONLINE].arg[1] < 1s
+
+story while the cluster is suspended nothing is restarted, moved or started
+	two groups on 3 nodes; give r1 stop_final=FINAL_PANIC; give g1 failback=yes; start all
+	order CLUSTER_SUSPEND -> ACCEPTED; r1 is lost on n0; wait 5s
+	g0.current = n0; n0 runs r0; not n0 runs r1; no event GROUP_FAILED
+	order GROUP_START of g0 -> SUSPENDED; order RESOURCE_START of r1 -> SUSPENDED
+	order CLUSTER_RESUME -> ACCEPTED; wait 1s; n0 runs r1 # now it is started again,
+	r1 is lost on n0; g0 is online on n1 # and then fails over
+	order CLUSTER_SUSPEND; power off n0; wait 1s
+	g1 is not online; g1 is blocked by SUSPENDED
+	order CLUSTER_RESUME; wait 1s; g1 is online on n1
+	order CLUSTER_SUSPEND; boot n0; wait 2s; g1 is online on n1 # no failback either
+	# safety is not suspended, but final actions are
+	set stuck[n1]={r1}; isolate n1; wait 1s
+	n1 runs none of r2 r3; power[n1] = FINAL_NONE
+
+define two patient groups: two groups on 3 nodes; for r in r0..r3: give $r stop_timeout_us=60s
+
+story who has nothing to stop does not take the lease away from the one that has
+	two patient groups
+	give g0 stop_after=[g1] stop_wait_when=STOP_WAIT_CLUSTER stop_wait_us=60s
+	start all; set slow[n0]={r3}
+	order CLUSTER_STOP -> ACCEPTED; wait 3s
+	n0 runs r0 r1; no event AGENT_STOPPED; n0 is leased
+	set slow[n0]={}; r3 succeeds on n0; wait 1s
+	n0 runs none of r0 r1 r2; event AGENT_STOPPED 3 times; no event LEASE_EXPIRED
+	event GROUP_PLACED 2 times # nothing has wandered
+
+story a node that stops waits for another one only if that needs its vote
+	two patient groups; start all; set slow[n0]={r3}
+	order NODE_STOP for n0; set force=yes; order NODE_STOP for n2; no event AGENT_STOPPED
+	set slow[n0]={}; r3 succeeds on n0; wait 1s; event AGENT_STOPPED 2 times
+	started; order NODE_STOP for n2; event AGENT_STOPPED once; g0 is online on n0

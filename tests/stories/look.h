@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_LOOK_H
+#define HF_TEST_STORY_LOOK_H
+
+/* What node `at` says of itself and of others, as values: behind `n0.g1.state` of a story. */
+#include "tests/unit/core_world.h"
+
+static inline struct core_self_info self_at(const struct world *w, uint8_t at)
+{
+	struct core_self_info info;
+
+	core_self_info(w->core[at], w->now, &info);
+	return info;
+}
+
+static inline struct core_cluster_info cluster_at(const struct world *w, uint8_t at)
+{
+	struct core_cluster_info info;
+
+	core_cluster_info(w->core[at], w->now, &info);
+	return info;
+}
+
+static inline struct core_disk_info disk_at(const struct world *w, uint8_t at)
+{
+	struct core_disk_info info;
+
+	core_disk_info(w->core[at], w->now, &info);
+	return info;
+}
+
+static inline struct core_peer_info peer_at(const struct world *w, uint8_t at, uint8_t node)
+{
+	struct core_peer_info info;
+
+	core_peer_info(w->core[at], node, w->now, &info);
+	return info;
+}
+
+static inline struct core_fence_info fence_at(const struct world *w, uint8_t at, uint8_t node)
+{
+	struct core_fence_info info;
+
+	core_fence_info(w->core[at], node, w->now, &info);
+	return info;
+}
+
+static inline struct core_group_info group_at(const struct world *w, uint8_t at, uint16_t group)
+{
+	struct core_group_info info;
+
+	core_group_info(w->core[at], group, w->now, &info);
+	return info;
+}
+
+static inline struct core_monitor_info monitor_at(const struct world *w, uint8_t at,
+						  uint16_t monitor)
+{
+	struct core_monitor_info info;
+
+	core_monitor_info(w->core[at], monitor, &info);
+	return info;
+}
+
+static inline struct core_volume_info volume_at(const struct world *w, uint8_t at, uint8_t volume)
+{
+	struct core_volume_info info;
+
+	core_volume_info(w->core[at], volume, &info);
+	return info;
+}
+
+static inline enum resource_state resource_at(const struct world *w, uint8_t at, uint16_t resource)
+{
+	return core_resource_state(w->core[at], resource, at);
+}
+
+/* The first one that runs and takes itself for it. The test fails if there is none. */
+static inline uint8_t coordinator(const struct world *w)
+{
+	for (uint8_t i = 0; i < w->n; i++)
+		if (!w->dead[i] && !w->frozen[i] && self_at(w, i).view.epoch &&
+		    self_at(w, i).view.coordinator == i)
+			return i;
+	fail_msg("no coordinator");
+	return 0;
+}
+
+static inline uint8_t first_running(const struct world *w)
+{
+	uint8_t i = 0;
+
+	while (w->dead[i] || w->frozen[i])
+		i++;
+	return i;
+}
+
+static inline node_mask all_nodes(const struct world *w)
+{
+	return (node_mask)(node_bit(w->n) - 1);
+}
+
+#endif
