@@ -72,7 +72,7 @@ static bool cannot_lease(const struct core *c, unsigned int node)
 	return false;
 }
 
-/* A candidate but for monitors, exclusion rules, and that it runs (rule K11). */
+/* A candidate, leaving aside monitors, exclusion rules, and whether its agent stalls (K11). */
 static bool able_awake(const struct core *c, uint16_t group, unsigned int node)
 {
 	return node_mask_has(own(c)->installed.members, node) && c->cfg.nodes[node].hosts &&
@@ -85,7 +85,7 @@ static bool able(const struct core *c, uint16_t group, unsigned int node)
 	return able_awake(c, group, node) && !c->peers[node].stalled;
 }
 
-/* A node of its list that could take it, if it were not stalled. */
+/* A node of the group's list could take it, if that node were not stalled. */
 bool place_waits_for_stalled(const struct core *c, uint16_t group)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
@@ -96,7 +96,7 @@ bool place_waits_for_stalled(const struct core *c, uint16_t group)
 	return false;
 }
 
-/* Rule G16: it would fail there. */
+/* Rule G16: `node` lacks something that the group needs, so a start would fail there. */
 static bool misses(const struct core *c, uint16_t group, unsigned int node)
 {
 	return c->peers[node].groups[group].obstacle == OBSTACLE_MISSING;
@@ -208,8 +208,8 @@ static bool stop_failed_on(const struct core *c, uint16_t group, unsigned int no
 }
 
 /*
- * Rule Q6: all that it can have of the group are floating IPs, and its kernel answers for none. Not
- * where it has told that a lease is enforced by its agent alone, or of what may hide that.
+ * Rule Q6: the group is nothing but floating IPs, and the kernel of `node` answers for none. Not if
+ * the node has told that only its agent enforces the lease, or of an obstacle that may hide that.
  */
 static bool is_dark(const struct core *c, uint16_t group, unsigned int node)
 {
@@ -223,8 +223,8 @@ static bool is_dark(const struct core *c, uint16_t group, unsigned int node)
 	       told->obstacle == OBSTACLE_NONE;
 }
 
-/* Rules Q4, G30: it has told that the group did not stop there, or that somebody else uses its
- * disk, and is silent: only its lease is over. */
+/* Rules Q4, G30: absent `node` has told that the group did not stop there, or that somebody else
+ * uses the group's disk, and is not known to be off. */
 static bool is_stuck(const struct core *c, uint16_t group, unsigned int node)
 {
 	ha_time at;

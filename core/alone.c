@@ -11,13 +11,13 @@ static const struct peer *other_node(const struct core *c)
 	return &c->peers[core_other(c)];
 }
 
-/* Of the two; there may be numbers of nodes that were removed between them. */
+/* This node has the higher number of the two; numbers of removed nodes may lie between them. */
 static bool is_second(const struct core *c)
 {
 	return c->self > core_other(c);
 }
 
-/* Rule X11, for as long as it is not heard. */
+/* A person has confirmed that the other node is off, and it was not heard since (X11). */
 static bool is_confirmed_off(const struct core *c)
 {
 	const struct peer *other = other_node(c);
@@ -76,8 +76,8 @@ ha_time alone_until(const struct core *c)
 	return ha_time_add(from, own(c)->lease_us);
 }
 
-/* The installed view is of this node, and the other one may have one of itself. Not if that was
- * fenced (rule J9). */
+/* The installed view is this node alone, and the other node may have such a view, too. Not while
+ * nodes, votes or takeover change (rules J4, J9). */
 bool alone_in_view(const struct core *c)
 {
 	return c->cfg.arbiter && !c->cluster.regroups && own(c)->installed.epoch &&
@@ -90,7 +90,7 @@ bool alone_is_overtaken(const struct core *c, const struct view *v)
 	return c->cfg.arbiter && c->epoch_seen > v->epoch;
 }
 
-/* Rule A4: never one that the other could take. */
+/* Rule A4: one node takes even epochs and the other odd ones, so no two views have the same. */
 uint64_t alone_epoch(const struct core *c, uint64_t epoch)
 {
 	return c->cfg.arbiter && epoch % 2 != is_second(c) ? epoch + 1 : epoch;
@@ -128,8 +128,8 @@ static uint64_t overdue_left(const struct core *c)
 }
 
 /*
- * The lease of who is cut off runs since then, not since that was noticed. But a lost heartbeat
- * says little by itself: that counts only if somebody would answer for all that may run there.
+ * The wait of rule A5 begins with the first overdue heartbeat, before the timeout. But a lost
+ * heartbeat says little by itself: so only if every group has an address to ask for.
  */
 static bool counts_already(const struct core *c)
 {
@@ -174,7 +174,7 @@ static bool runs_elsewhere(const struct core *c, uint16_t group)
 	       (state == GROUP_STARTING || state == GROUP_ONLINE);
 }
 
-/* Only this node can know of both: the other does not hear it, or goes first. */
+/* Both run the group, and this node lets go: it is the second, or the other does not hear it. */
 static bool gives_way(const struct core *c, uint16_t group)
 {
 	return (alone_in_view(c) && c->groups[group].ask.answered && is_second(c)) ||

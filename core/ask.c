@@ -22,7 +22,7 @@ static bool runs_here(const struct core *c, uint16_t group)
 	return c->groups[group].run || c->groups[group].state != GROUP_OFFLINE;
 }
 
-/* What keeps a node that is alone from taking it, besides all that keeps others (rule A5). */
+/* A node that is alone needs a proof for the other, and nobody may answer for the group (A5). */
 bool ask_is_free(const struct core *c, uint16_t group)
 {
 	ha_time at;
@@ -35,7 +35,7 @@ bool ask_is_free(const struct core *c, uint16_t group)
 
 /* ---- asking ---- */
 
-/* It would be taken if nobody answers once more. */
+/* The group would be taken if nobody answers once more: the next question is the claim (A6). */
 static bool is_due(const struct core *c, uint16_t group)
 {
 	const struct question *q = &c->groups[group].ask;
@@ -49,7 +49,7 @@ static bool is_due(const struct core *c, uint16_t group)
 		return false;
 	enum proof proof = place_proof(c, core_other(c), &at);
 	if (proof != PROOF_NOT_CONFIRMED && proof != PROOF_SILENT)
-		return true; /* it says, or has said, that it holds nothing */
+		return true; /* the other node says, or has said, that it holds nothing */
 	return (proof == PROOF_SILENT || ha_time_reached(at, end)) && q->since.us &&
 	       q->n + 1 >= QUESTIONS_LEAST &&
 	       ha_time_reached(ha_time_add(q->since, place_silence_us(c)), end);
@@ -99,8 +99,8 @@ static void begin_anew(struct question *q)
 }
 
 /*
- * While it is alone; and in a view of its own if it hears the other one with other objects, whose
- * rows do not tell what that serves (rules A8, C3).
+ * This node asks while it is alone; also in a view of its own if it hears the other node with other
+ * objects, whose rows do not tell what that node serves (rules A8, C3).
  */
 static bool may_ask(const struct core *c)
 {
@@ -110,7 +110,7 @@ static bool may_ask(const struct core *c)
 	       (alone_in_view(c) && c->peers[other].heard && !core_same_objects(c, other));
 }
 
-/* What it would take: from an overdue heartbeat on; what it has: once the other is silent. */
+/* For a group to take: from an overdue heartbeat on; for one that runs here: once alone. */
 static bool may_ask_for(const struct core *c, uint16_t group)
 {
 	return may_ask(c) && (is_alone(c) || !runs_here(c, group));
@@ -122,7 +122,7 @@ static void ask_group(struct core *c, uint16_t group)
 	bool asks = may_ask_for(c, group) && c->intents[group].wanted == WANTED_ONLINE &&
 		    alone_has_address(c, group) && in_list(c, group);
 
-	q->claimed = false; /* it was good for the step that heard it */
+	q->claimed = false; /* a claim is good only for the step that heard it */
 	if (!asks) {
 		begin_anew(q);
 		q->answered = false;
@@ -169,7 +169,7 @@ static void nobody_answered(struct core *c, uint16_t group)
 	q->claimed = q->claim;
 }
 
-/* Who answers for one of them is reached again, and may have them all (rule A8). */
+/* The node that answers for one group may run all of ours, too: ask for them at once (rule A8). */
 static void ask_for_held(struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)

@@ -9,7 +9,7 @@ static bool same_hold(const struct disk_beat *a, const struct disk_beat *b)
 	return a->claim == b->claim && a->hold_us == b->hold_us && a->renewal == b->renewal;
 }
 
-/* The life that wrote it is over; not if it may only be cut off from its storage (rule X13). */
+/* The life of `n` that wrote its slot is over; not if it may only be cut off from storage (X13). */
 static bool is_off(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
@@ -75,8 +75,8 @@ static bool was_away(const struct core *c)
 	return c->gap_end.us == c->now.us && c->gap_us >= hold_interval_us(c);
 }
 
-/* Rule B3a: it says on the LAN that its disk works, and is not seen on ours. One that has died says
- * nothing any more, though it may count as heard for longer than that. */
+/* Rule B3a: `n` says on the LAN that its disk works, and is not seen on ours. A node that has died
+ * says nothing any more, though it may count as heard for a while. */
 static void judge_disk(struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
@@ -98,7 +98,7 @@ static void judge_disk(struct core *c, unsigned int n)
 	}
 }
 
-/* Rule B4: it is silent on the LAN, and has written since; what it wrote before was read late. */
+/* Rule B4: `n` is silent on the LAN, and has written since; earlier writes may be read late. */
 static bool is_seen(const struct core *c, unsigned int n)
 {
 	const struct disk_seen *s = &c->disk.seen[n];

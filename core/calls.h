@@ -42,7 +42,7 @@ uint64_t hold_interval_us(const struct core *c); /* between two rounds */
 /* This node has the hold against all of `outside` (rule B5). */
 bool hold_lasts(const struct core *c, node_mask outside);
 bool hold_is_steady(const struct core *c, node_mask outside); /* for a while yet (rule B10) */
-bool hold_outlives_halves(const struct core *c);	      /* a lease goes on by it (rule J4) */
+bool hold_outlives_halves(const struct core *c);	      /* the hold keeps the lease (J4) */
 bool hold_is_given_back(const struct core *c); /* others need not wait, as far as we can see */
 
 /* ---- votes.c: sets of nodes; who was removed is in none (rule J8) ---- */
@@ -55,9 +55,10 @@ bool core_needs_off(const struct core *c);     /* the end of a lease is no proof
 bool core_fences_halves(const struct core *c); /* rules X8, J9 */
 /* Exactly half of the votes, where fencing decides between two halves (rule X8). */
 bool core_tie(const struct core *c, node_mask mask);
-/* Exactly half of the votes, where that can be enough: so, or with the quorum disk (rule B10). */
+/* Exactly half of the votes, where that can be enough: by fencing, or the quorum disk (B10). */
 bool core_half(const struct core *c, node_mask mask);
-bool core_half_held(const struct core *c, node_mask mask); /* and now it is, for a lease */
+/* Such a half, and this node has the hold against all others now: enough for a lease. */
+bool core_half_held(const struct core *c, node_mask mask);
 /* A majority, or half of the votes and all others are waived (rule X9), or held out (B10). */
 bool core_quorate(const struct core *c, node_mask mask);
 /* These could go on if all other members left in good order. */
@@ -72,7 +73,7 @@ bool clique_is(const struct clique_input *in, node_mask set);
 /* ---- known.c: questions about any node, this one included ---- */
 /* What we tell of our configuration, and whose head this is. */
 void core_identify(struct core *c);
-/* Its newest vector has accepted exactly the view that is installed here. */
+/* The newest vector of `node` has accepted exactly the view that is installed here. */
 bool core_settled(const struct core *c, unsigned int node);
 /* Rule C3: rows of this peer mean what ours mean. */
 bool core_same_objects(const struct core *c, unsigned int node);
@@ -80,23 +81,23 @@ bool core_suspended(const struct core *c);
 /* This node is the coordinator, and may write rows now (N2, N3). */
 bool core_decides(const struct core *c);
 bool place_failed(const struct core *c, uint16_t group, unsigned int node);
-node_mask place_failed_on(const struct core *c, uint16_t group); /* members where it did */
+node_mask place_failed_on(const struct core *c, uint16_t group); /* members where it failed */
 /* A start has failed there for good, and what was started stays as it is (rule G14). */
 bool place_gave_up(const struct core *c, uint16_t group, unsigned int node);
-/* It says, or its row does, that it leaves in good order (rules S3, O2). */
+/* `node` leaves in good order, by its own word or by its row (rules S3, O2). */
 bool place_leaves(const struct core *c, unsigned int node);
 bool place_has_permit(const struct core *c, unsigned int node);
 bool monitor_critical_error(const struct core *c, unsigned int node);
 bool monitor_any_error(const struct core *c, unsigned int node);
 bool mode_holds_nothing(const struct core *c); /* every group here is OFFLINE */
-bool mode_is_empty(const struct core *c);      /* and every resource, and it has no lease */
+bool mode_is_empty(const struct core *c);      /* so is every resource, and there is no lease */
 /* `node` has a new head; a restart, ours too, changes whom all others hear. */
 void view_heard(struct core *c, uint8_t node, bool restarted);
-/* Of the newest installed view that anybody tells. */
+/* The members of the newest installed view that anybody tells. */
 node_mask view_newest_members(const struct core *c);
 uint64_t waive_newest_known(const struct core *c, unsigned int n);
 uint64_t lease_clear_us(const struct core *c, uint64_t lease_us);
-/* Newest epoch accepted here without it that an older lease of it must not outlive (L8). */
+/* Newest epoch accepted here without `node`: no older lease of that node is prolonged (L8). */
 uint64_t lease_excluded(const struct core *c, unsigned int node);
 
 /* ---- rows.c ---- */
@@ -113,58 +114,61 @@ bool peer_actual_complete(struct core *c, unsigned int node);
 /* Whether all rows that are known here are on the disk of every member (rule N4). */
 enum durability { DURABLE_NOT_YET, DURABLE_EVERYWHERE, DURABLE_FAILED };
 enum durability rows_durability(const struct core *c);
-/* Enough of them for every later view to know the rows (docs/volumes.md, rule U4a). */
+/* The rows are on enough disks for every later view to know them (docs/volumes.md, U4a). */
 bool rows_are_kept(const struct core *c);
 
 /* ---- regroup.c: other nodes or votes while the cluster runs (rules J) ---- */
 int regroup_judge(const struct core *c, const struct core_config *next); /* core_regroups() */
 node_mask regroup_removes(const struct core *c, const struct core_config *next); /* rule J8 */
 void regroup_carry(const struct core *old, struct core *c);
-bool regroup_counts(const struct core *c, unsigned int node); /* its grants do */
+bool regroup_counts(const struct core *c, unsigned int node); /* its grants count here */
 bool regroup_has_newer(const struct core *c, const struct vector_head *h);
 /* The newest row of a configuration that some quorum has agreed on. */
 const struct cluster_intent *regroup_agreed(const struct core *c);
 bool regroup_is_our_turn(const struct core *c);
 ha_time regroup_until(const struct core *c); /* views stay as they are; ZERO: they do not */
-void regroup_settle(struct core *c, bool others_off); /* who is no member (rule J9) */
+/* Ends the change once all go by it. `others_off`: all who are no members are off (J9). */
+void regroup_settle(struct core *c, bool others_off);
 
 /* ---- copies.c: which copies of volumes have the data ---- */
 bool copy_is_whole(uint8_t copy); /* by its own metadata: neither old nor half written */
-/* or a command says that it may be used as it is. */
+/* The copy on `node` is whole, or a command says that it may be used as it is (U12). */
 bool copies_usable(const struct core *c, unsigned int volume, unsigned int node);
-/* Rule U5: this node has all data of the group's volumes; one of these nodes has. */
+/* `node` has all data of all volumes of the group (U5); at least one of `nodes` has. */
 bool copies_complete(const struct core *c, uint16_t group, unsigned int node);
 bool copies_complete_in(const struct core *c, uint16_t group, node_mask nodes);
-/* They have copies of its volumes, and none has all data. */
+/* Some of `nodes` have data of the group's volumes, and none of those has all. */
 bool copies_old_in(const struct core *c, uint16_t group, node_mask nodes);
-/* This node was given a group whose volume it has not promoted yet, and has no complete copy any
- * more. */
+/* A volume of the group is neither complete on `node` nor promoted there already. */
 bool copies_lost(const struct core *c, uint16_t group, unsigned int node);
-/* A node has yet to say which data it has. */
+/* `node` has yet to report a copy that the group needs, or that copy is being created. */
 bool copies_unknown(const struct core *c, uint16_t group, unsigned int node);
 /* Rule Y5: another site may have a volume of the group in use. Here only its volumes run then. */
 bool copies_away(const struct core *c, uint16_t group);
-/* A volume of it is paired with one of another site. */
+/* A volume of the group is paired with one of another site. */
 bool copies_paired(const struct core *c, uint16_t group);
 /* This resource promotes a volume. */
 bool copies_is_volume(const struct core *c, uint16_t resource);
-/* Somebody has it, or may for all that is known. */
+/* A member uses the volume, or may for all that is known. */
 bool copies_in_use(const struct core *c, unsigned int volume);
 /* An event about the volume arg[0] becomes that about a database, if it is one. Returns it. */
 struct event *copies_say(const struct core *c, struct event *e);
-/* Rule U11: this node may have known newer rows than it does now; until it has learned them. */
+/* This node may have lost rows of volumes: it doubts them all until it has learned them (U11). */
 void copies_forget(struct core *c);
+/* In each step: ends the doubt about rows that it has learned since. */
 void copies_recall(struct core *c);
-uint8_t copies_doubt(const struct core *c, unsigned int volume); /* as it tells */
+uint8_t copies_doubt(const struct core *c, unsigned int volume); /* enum volume_doubt */
 bool copies_are_known(const struct core *c); /* all rows are of the installed view */
-/* Nobody in this view is known to know who has the newest data. */
+/* A newer row of the volume may exist than any member knows (U11). */
 bool copies_in_doubt(const struct core *c, unsigned int volume);
-/* Nobody was ever given it, by the rows here: no row but the first one was written. */
+/* By the row here, no node was ever given the volume, and no command has chosen a copy. */
 bool copies_unused(const struct core *c, unsigned int volume);
-/* As coordinator: takes in what owners say. True: a row has changed. */
+/* As coordinator: brings the rows of volumes into this view, and up to date. True: one changed. */
 bool copies_take(struct core *c);
-void copies_given(struct core *c, uint16_t group, uint8_t node); /* its volumes go with it */
+/* `node` becomes the owner of the group, and so of its volumes, but for those in doubt. */
+void copies_given(struct core *c, uint16_t group, uint8_t node);
 uint8_t copies_promote(struct core *c, const struct request *r);
+/* The row is the result of this very command, which is not to be carried out twice (N4). */
 bool copies_written(const struct core *c, const struct request *r);
 
 /* ---- ratio.c: what is in force here now ---- */
@@ -189,7 +193,7 @@ ha_time ratio_deadline(const struct core *c);
 bool site_is_active(uint8_t role);
 /* No other site can be active before that; ZERO: this one is not. */
 ha_time site_until(const struct core *c);
-bool site_holds(const struct core *c); /* that is not over */
+bool site_holds(const struct core *c); /* site_until() is still ahead */
 void site_take_right(struct core *c, ha_time until, uint32_t term);
 uint64_t site_wait_us(const struct core *c); /* for others, when it is not renewed any more */
 /* What runs of the group may go on; it may start; it may be given to a node. One whose volumes are
@@ -200,7 +204,7 @@ bool site_lets_place(const struct core *c, uint16_t group);
 bool site_lets_serve(const struct core *c, uint16_t group);
 /* After a look at all groups. `proven`: nobody outside holds anything, and all members know all. */
 void site_look(struct core *c, bool proven);
-/* What we tell of it, and hear. */
+/* What vectors tell of the right to be active (`site_left`): ours, and a peer's. */
 uint16_t site_told(const struct core *c, ha_time now);
 void site_right_heard(struct core *c, const struct vector_head *h);
 /* The record in etcd is read again and again; and makes sense. */
@@ -252,7 +256,7 @@ uint64_t place_silence_us(const struct core *c);
 void proof_step(struct core *c); /* who holds nothing by its own word (rule Q5) */
 /* With takeover = fence: absent nodes without a proof, for which somebody has to be fenced (G3). */
 node_mask place_unproven(const struct core *c);
-bool place_are_out(const struct core *c, node_mask nodes); /* all of them have one (rule J8) */
+bool place_are_out(const struct core *c, node_mask nodes); /* all have a proof (rule J8) */
 bool place_are_off(const struct core *c, node_mask nodes); /* but not by a lease's end (J9) */
 
 /* ---- waive.c: two halves ---- */
@@ -265,24 +269,27 @@ void waive_forget(struct core *c);
 uint8_t waive_confirm(struct core *c, const struct request *r);
 
 /* ---- able.c: which nodes could take a group ---- */
-/* Another group of a rule stands in its way there (rule G11). */
-bool exclude_parts(const struct core *c, uint16_t group, uint16_t other); /* on any node */
+/*
+ * Exclusion rules (G11): the two groups never share a node; another group on `node` forbids this
+ * one there; or only makes `node` a worse choice.
+ */
+bool exclude_parts(const struct core *c, uint16_t group, uint16_t other);
 bool exclude_forbids(const struct core *c, uint16_t group, unsigned int node);
 bool exclude_avoids(const struct core *c, uint16_t group, unsigned int node);
 bool place_listed(const struct core *c, uint16_t group, unsigned int node); /* in its list */
 bool place_candidate(const struct core *c, uint16_t group, unsigned int node);
-/* There is one of these nodes that could take it and has no obstacle. */
+/* One of `nodes` could take the group and has no obstacle. */
 bool place_possible(const struct core *c, uint16_t group, node_mask nodes);
-/* It could not run there, or nobody would reach it (rule G16). */
+/* The group could not run on `node`, or no client would reach it there (rule G16). */
 bool place_barred(const struct core *c, uint16_t group, unsigned int node);
 /* In a view of half of the votes each member needs the hold for a lease (rule B10). */
 bool place_misses_hold(const struct core *c, unsigned int node);
-/* A monitor keeps it from there: a critical one, or a gate (rule M8). */
+/* A monitor keeps the group from `node`: a critical one, or a gate (rule M8). */
 bool place_unfit(const struct core *c, uint16_t group, unsigned int node);
 node_mask place_in_use(const struct core *c, uint16_t group); /* where others use it (G30) */
-/* Nodes that only `block` (EXCLUDED, UNFIT, UNCHECKED, MISSING, DATA) keeps from being one. */
+/* Nodes that `block` (EXCLUDED, UNFIT, UNCHECKED, MISSING, DATA) keeps from being candidates. */
 node_mask place_left_out(const struct core *c, uint16_t group, enum group_block block);
-/* An absent node that may have it (Q6), or on which it did not stop (Q4); NODE_NONE. */
+/* An absent node that may run the group (Q6), or on which it did not stop (Q4); NODE_NONE. */
 uint8_t place_may_run_on(const struct core *c, uint16_t group, node_mask unproven);
 bool place_waits_for_stalled(const struct core *c, uint16_t group);
 /* One more failover of the group would be one too many (rule G10). */
@@ -307,12 +314,12 @@ enum group_block wait_block(const struct core *c, uint16_t group, uint16_t *ret_
 node_mask wait_nodes(const struct core *c, uint16_t group); /* where its wait lets it go */
 void wait_start(struct core *c, uint16_t group, uint16_t other);
 void wait_clear(struct core *c, uint16_t group);
-/* and to stop: whether the owner keeps it for now */
+/* Waits for others to stop. True: the owner keeps the group for now. */
 bool wait_stop(struct core *c, uint16_t group);
 uint16_t wait_stop_for(const struct core *c, uint16_t group); /* whom; UINT16_MAX */
 void wait_stop_clear(struct core *c, uint16_t group);
 
-/* On `node` it is not with those whom it follows, and elsewhere it could be (rule G21). */
+/* On `node` the group is apart from those it follows, and elsewhere it could join them (G21). */
 bool wait_drawn_from(const struct core *c, uint16_t group, uint8_t node);
 /* No node that hosts is to stay. */
 bool wait_all_leave(const struct core *c);
@@ -338,7 +345,7 @@ enum group_block place_block(const struct core *c, uint16_t group, uint16_t *ret
 bool retry_step(struct core *c, uint16_t group, node_mask active);
 
 /* ---- ask.c: who answers for floating IPs ---- */
-/* Nothing but a view of one node stands between it and a start here (rules A5, A6). */
+/* The group may start here as far as the arbiter's rules go; true unless alone (A5, A6). */
 bool ask_is_free(const struct core *c, uint16_t group);
 void ask_arbiter_answered(struct core *c, const struct core_event *event);
 void ask_answered(struct core *c, const struct core_event *event);
@@ -351,28 +358,28 @@ uint8_t found_of(const struct core *c, uint16_t group);
 bool found_in_use(const struct core *c, uint16_t group); /* here, by others (rule G30) */
 /* This resource was found, and is to be stopped. */
 bool found_astray(const struct core *c, uint16_t index);
-/* Something of it is, or is being stopped for that: until then the group does not start here. */
+/* A resource of the group is astray, or still looked for: the group does not start here yet. */
 bool found_in_the_way(const struct core *c, uint16_t group);
 
 /* ---- goal.c: what is to run on this node ---- */
 void goal_update(struct core *c, uint16_t group);
-/* It failed here: everything of it is stopped, and the coordinator places it elsewhere (G6).
+/* The group failed here: all of it is stopped, and the coordinator places it elsewhere (G6).
  * `resource`: which one; UINT16_MAX. `cause`: FAILURE or MONITOR. */
 void group_fail(struct core *c, uint16_t group, uint16_t resource, enum intent_cause cause);
 /* A final action: everything of it is stopped here, and nobody else is given it (rule G14). */
 void group_halt(struct core *c, uint16_t group);
 /* Restarted in place (rule M2): `resource` and what depends on it; UINT16_MAX: all of the group. */
 void group_restart(struct core *c, uint16_t group, uint16_t resource);
-/* Something of it is being started or stopped. */
+/* A resource of the group is being started or stopped. */
 bool group_busy(const struct core *c, uint16_t group);
-/* A final action: it and what depends on it stay stopped here until the next order. */
+/* A final action: the resource and its dependents stay stopped here until the next order. */
 void resource_halt(struct core *c, uint16_t index);
 
 /* ---- final.c: takes a final action, with its event. `alone`: also if no other node is healthy;
  * else false (F2). For NONE and CONTINUE there is only the event. */
 bool final_take(struct core *c, enum final_action action, bool alone,
 		const struct final_origin *origin);
-/* To this machine, at once. The driver says what became of it. */
+/* Does `action` to this machine, at once. The driver says what became of it. */
 void final_give_power(struct core *c, enum final_action action, const struct final_origin *origin);
 /* Rule W5, before a lease ends: on_quorum_loss, if it was valid and this node does not leave. */
 void final_quorum_lost(struct core *c);
@@ -382,7 +389,7 @@ void volume_heard(struct core *c, const struct core_event *event);
 void volume_step(struct core *c);
 /* True if this resource promotes none, or can now; else that is prepared (rule U6). */
 bool volume_may_start(struct core *c, uint16_t index);
-/* How it is to be promoted. */
+/* Fills in how the resource's volume is to be promoted: alone, by force. */
 void volume_order(const struct core *c, uint16_t index, struct core_action *start);
 
 /* ---- resource.c: operations on single resources ---- */
@@ -425,15 +432,15 @@ void lease_refusal_heard(struct core *c, uint8_t node, const struct vector_head 
 bool lease_row_is_newer(struct core *c, uint8_t node, const struct version *theirs,
 			const struct version *ours);
 void lease_end(struct core *c);
-/* By a node that has a view of this epoch without us. */
+/* Ends our lease: `node` has a view of this epoch without us. */
 void lease_refused(struct core *c, uint8_t node, uint64_t epoch);
-/* Rule L1, but for which stamp, and for rule L8. */
+/* This node may grant `node` a lease (L1); lease_grants() also checks the stamp, and rule L8. */
 bool lease_may_grant(const struct core *c, unsigned int node);
 bool lease_grants(const struct core *c, unsigned int node);
 
 /* ---- lull.c: while nothing happens, the kernels keep the beat (rules K19 to K22) ---- */
 bool lull_paces(const struct core *c);
-/* By its newest vector; and for how long it may then send none. */
+/* `node` may sleep, by its newest vector; and for how long it may then send none. */
 bool lull_may_sleep(const struct core *c, unsigned int node);
 uint64_t lull_longest_us(const struct core *c);
 uint64_t lull_late_us(const struct core *c); /* between two beats: it ends the lull */
@@ -452,11 +459,11 @@ void kernel_answer(struct core *c, const struct core_event *event);
 void kernel_judge_links(struct core *c, uint8_t node);
 /* Rule D9: the newest probe that was answered has waited in a queue, on every link. */
 bool kernel_queued(const struct core *c, unsigned int node);
-/* Rule K11: its agent does not run, and it is not to count as failed yet. */
+/* Rule K11: the agent of `node` does not run, and the node is not to count as failed yet. */
 bool kernel_stalled(const struct core *c, unsigned int node);
-/* How much longer that may last, if nothing is heard. */
+/* How much longer such a stall may last, if nothing is heard. */
 uint64_t kernel_stall_left(const struct core *c, unsigned int node);
-/* Of the age of its last vector, by the ratio in force. */
+/* The age of a node's last vector at which a stall counts as a failure, by the ratio in force. */
 uint64_t kernel_stall_limit(const struct core *c);
 uint64_t kernel_stall_age(const struct core *c, unsigned int node);
 
@@ -472,7 +479,7 @@ ha_time detect_deadline(const struct core *c);
 /* ---- mode.c ---- */
 void mode_step(struct core *c);
 void mode_restart(struct core *c);
-/* A later order keeps it: it has not said STOPPED yet (rule G17). */
+/* A later order keeps this node from leaving, unless it has said STOPPED (rule G17). */
 void mode_stay(struct core *c);
 ha_time mode_deadline(const struct core *c);
 
@@ -487,7 +494,7 @@ void forget_sends(struct core *c, ha_time stamp); /* a vector */
 void forget_read(struct core *c, const struct disk_beat *slot);
 /* Rule B9: until then this node wants no view; zero: it does not wait. */
 ha_time forget_waits_until(const struct core *c);
-/* Rule P7: those who say so, as far as they are heard. */
+/* Rule P7: the nodes that say that they have lost their memory, as far as they are heard. */
 node_mask forget_who(const struct core *c);
 /* Every member of the view tells the rows that are on our disk: together they know all of them. */
 bool forget_has_caught_up(const struct core *c);
@@ -498,7 +505,7 @@ bool forget_knows_all(const struct core *c, node_mask members); /* that was ever
 node_mask half_find(const struct core *c);
 /* Something that is wanted could be served by one of `nodes`, or nothing is. */
 bool half_could_serve(const struct core *c, node_mask nodes);
-/* Those of `nodes` that write to the disk could serve it. */
+/* Those of `nodes` that write to the quorum disk could serve what is wanted. */
 bool half_is_fit(const struct core *c, node_mask nodes);
 /* Rule V2: which of them proposes their view. */
 uint8_t half_proposer(const struct core *c, node_mask nodes);
@@ -579,9 +586,9 @@ void operate_config_step(struct core *c);
 /* ---- move.c: groups that go to another node although they run ---- */
 /* Rule K11: what is taken away now would wait for that member to say that it has stopped. */
 bool move_any_stalled(const struct core *c);
-/* It and all of its team that have a node are to go there. True if one is not there yet. */
+/* The group and those of its team that have a node are sent to `target`. True if any is. */
 bool move_send(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
-/* By themselves, each if that is better now and nothing would hold it up: rules G16 and M9, G9 */
+/* Moves without a command, if nothing would hold them up: to a better node (G16, M9); back (G9). */
 bool move_where_reached(struct core *c, uint16_t group);
 bool move_back(struct core *c, uint16_t group);
 bool move_together(struct core *c, uint16_t group); /* G21: with those whom it follows */
@@ -599,7 +606,7 @@ void request_enter(struct core *c, const struct core_event *event);
 void request_step(struct core *c);
 ha_time request_deadline(const struct core *c);
 
-/* ---- place.c ---- */
+/* ---- place.c: as coordinator, which node runs which group ---- */
 void place_step(struct core *c);
 
 /* ---- intent.c: rows of others, and what goes to disk ---- */

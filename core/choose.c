@@ -9,8 +9,8 @@
 #define RANKS	  (2 * UNFITTING)
 
 /*
- * Rule M9: how many of the monitors that it, and those that share its node, prefer nodes by fail
- * there. One that has yet to check counts as well, unless it runs there: that is no reason to go.
+ * Rule M9: how many preference monitors of the group and its team fail on `node`. One that has yet
+ * to check counts as well, unless the group `runs` there: that is no reason to go.
  */
 static unsigned int against(const struct core *c, uint16_t group, unsigned int node, bool runs)
 {

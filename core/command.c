@@ -56,7 +56,7 @@ static void write_group_row(struct core *c, const struct request *r, uint16_t gr
 	intent_changed(c);
 }
 
-/* The same, and it is placed anew, best at `target`. */
+/* As write_group_row(), and the group is placed anew, best at `target`. */
 static void place_anew(struct core *c, const struct request *r, uint16_t group, uint8_t target)
 {
 	struct group_intent *row = &c->intents[group];
@@ -70,7 +70,7 @@ static void place_anew(struct core *c, const struct request *r, uint16_t group, 
 	write_group_row(c, r, group, WANTED_ONLINE);
 }
 
-/* Something of it gave up, so that an order to start it again has a meaning. */
+/* One of these resources failed to start or stop on `node`: an order to start has a meaning. */
 static bool has_failed(const struct core *c, uint16_t first, uint16_t end, uint8_t node)
 {
 	for (uint16_t i = first; i < end; i++) {
@@ -112,7 +112,7 @@ static uint8_t check_target(const struct core *c, uint16_t group, uint8_t target
 		       : ANSWER_NONE;
 }
 
-/* The same of those that run and share their node with it: they go with it (rule G21). */
+/* check_target() for the group and for its team, which goes with it (rule G21). */
 static uint8_t check_team(const struct core *c, uint16_t group, uint8_t target)
 {
 	uint8_t code = check_target(c, group, target);
@@ -136,7 +136,7 @@ static uint8_t running_on(const struct core *c, uint16_t group)
 	return team_is_sent(row) ? row->target : row->owner;
 }
 
-/* The group is to start there, or anywhere: not where those are not whom it follows. */
+/* Whether the group may start on `target`, or anywhere: not apart from those that it follows. */
 static uint8_t check_start(const struct core *c, uint16_t group, uint8_t target)
 {
 	uint8_t at = running_on(c, group), code;
@@ -277,8 +277,8 @@ uint8_t command_group_stop(struct core *c, const struct request *r)
 }
 
 /*
- * Rule C7. Where it is it runs again, and as long as before: by the word of a command, or until a
- * better node is there (G9). One that somebody has stopped stays so.
+ * Stops the group for a change of the configuration (C7). Afterwards it runs where it did: pinned
+ * by a command as before, or until a failback (G9). A group that somebody has stopped stays so.
  */
 uint8_t command_group_pause(struct core *c, const struct request *r)
 {
@@ -326,11 +326,11 @@ static uint8_t next_target(const struct core *c, uint16_t group, uint8_t current
 	return second;
 }
 
-/* Whoever shares its node goes with it, also where it has failed before. */
+/* The group's team goes with it, also to a node where one of them has failed before. */
 static void move_anew(struct core *c, const struct request *r, uint8_t target)
 {
 	struct group_intent *row = &c->intents[r->group];
-	bool any = team_is_sent(row) && row->owner == target; /* it has not gone yet */
+	bool any = team_is_sent(row) && row->owner == target; /* it is still on `target` */
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		struct group_intent *other = &c->intents[g];

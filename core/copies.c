@@ -1,8 +1,30 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The copies of replicated volumes (docs/volumes.md): which of them have every acknowledged write,
- * and who may be given a volume. DRBD alone does not know it, since nobody could tell a copy that
- * was cut off that another one went on. What this node does with its own copy is in volume.c.
+ * Which copies of a replicated volume have every acknowledged write, and so on which nodes its
+ * group may start (docs/volumes.md). DRBD cannot tell: a copy that was cut off still takes itself
+ * for up to date. So the cluster keeps a row for each volume (struct volume_intent), and the row's
+ * `current` names those copies. What this node does with its own copy is in volume.c.
+ *
+ * A volume is given to a node together with its group (`by` in the row). That node promotes its
+ * copy, that is, makes it the one in use, and reports which copies have all writes: its "word".
+ * The coordinator writes the word into the row (copies_take()); only then may writes go on without
+ * a lost copy. If nodes have lost their state, a newer row may exist than any member knows: the row
+ * is "in doubt" until a node that remembers is back, all copies turn out to be the same, or an
+ * administrator chooses one (copies_promote()).
+ *
+ * A copy is, each step asking more than the one before:
+ *   there     it holds data, perhaps old or half written
+ *   usable    whole (by its own metadata neither old nor half written), or forced by a command
+ *   complete  usable, named in `current`, and the row is not in doubt: it may be promoted
+ *
+ * The questions about a group and nodes (a group without volumes is complete everywhere):
+ *   copies_complete()     all of its volumes are complete on the node: it may be placed there
+ *   copies_complete_in()  the same, on at least one of several nodes
+ *   copies_old_in()       some of the nodes have data of it, but on none of those it is complete
+ *   copies_unknown()      too early to say: a copy is not reported yet, or is being created
+ *   copies_lost()         a volume is neither complete nor promoted there: the owner cannot start
+ * About a group and a second site: copies_paired(), a volume of it is replicated to that site;
+ * copies_away(), and this site may not use that volume now.
  */
 #include "core/internal.h"
 
@@ -11,12 +33,13 @@ static const struct core_volume_config *config_of(const struct core *c, unsigned
 	return &c->cfg.volumes[v];
 }
 
+/* What `node` last reported of volume `v`. */
 static const struct volume_actual *told_by(const struct core *c, unsigned int v, unsigned int node)
 {
 	return &c->peers[node].volumes[v];
 }
 
-/* Or may be. */
+/* The volume's resource is promoted on `node`, or may be: starting, stopping, failed, unknown. */
 static bool is_promoted_on(const struct core *c, uint16_t resource, unsigned int node)
 {
 	uint8_t state = c->peers[node].resources[resource].state;
@@ -46,8 +69,9 @@ void copies_forget(struct core *c)
 }
 
 /*
- * Whoever writes a row into a view has heard of the doubts of its members. With a quorum disk any
- * of them may go on alone after a restart, so each remembers that nobody knew.
+ * Keeps this node's own doubt up to date. It ends with a row written in a view that this node was
+ * in since it forgot, for the writer knew of the doubt. With a quorum disk any member may go on
+ * alone after a restart, so each takes on the doubt of its view.
  */
 void copies_recall(struct core *c)
 {
@@ -67,7 +91,10 @@ void copies_recall(struct core *c)
 	}
 }
 
-/* As coordinator it has written each row that is known into its view. */
+/*
+ * What this node reports. A coordinator has written every known row in its epoch; an older row
+ * means that the whole view is in doubt.
+ */
 uint8_t copies_doubt(const struct core *c, unsigned int v)
 {
 	if (core_decides(c) && c->volume_intents[v].version.epoch != own(c)->installed.epoch)
@@ -75,6 +102,7 @@ uint8_t copies_doubt(const struct core *c, unsigned int v)
 	return c->copies[v].doubt ? DOUBT_HERE : DOUBT_NONE;
 }
 
+/* The coordinator's verdict; without a view, this node's own. */
 bool copies_in_doubt(const struct core *c, unsigned int v)
 {
 	const struct view *view = &own(c)->installed;
@@ -92,7 +120,7 @@ bool copies_are_known(const struct core *c)
 	return core_settled(c, c->self);
 }
 
-/* Members that have not forgotten anything. */
+/* The members that have not lost their row of the volume. */
 static node_mask who_remembers(const struct core *c, unsigned int v)
 {
 	node_mask mask = 0;
@@ -105,7 +133,7 @@ static node_mask who_remembers(const struct core *c, unsigned int v)
 	return mask;
 }
 
-/* Nobody else was given it since, whatever others have forgotten. */
+/* The member that the row names has the volume online, so no other node was given it since. */
 static bool is_had(const struct core *c, unsigned int v)
 {
 	uint8_t by = c->volume_intents[v].by;
@@ -116,9 +144,10 @@ static bool is_had(const struct core *c, unsigned int v)
 }
 
 /*
- * No newer row can have been forgotten: some member comes from the view that wrote this one; or
- * those who have forgotten nothing are enough to have a part in each former view; or they are a
- * half, and this node has known all that the others did.
+ * No newer row than the one here can exist (U11a). Any of these shows it: a member comes straight
+ * from the view that wrote this row (`stood`); is_had(); the members that remember are a majority,
+ * so one was in each former view; or all members remember and, where fencing lets half of the votes
+ * go on, this node has known all rows since it was with each absent voter (`sure`).
  */
 static bool is_known(const struct core *c, unsigned int v)
 {
@@ -133,13 +162,13 @@ static bool is_known(const struct core *c, unsigned int v)
 
 /* ---- who has the data (rule U5) ---- */
 
-/* By its metadata. Which one of two that were written without each other counts, the row says. */
+/* By its own metadata. Of two copies that were written apart (SPLIT), the row says which counts. */
 bool copy_is_whole(uint8_t copy)
 {
 	return copy == COPY_WHOLE || copy == COPY_SPLIT;
 }
 
-/* The copy could be used with `primary --force`. */
+/* The copy holds data, however old: `primary --force` could use it. */
 static bool is_there(uint8_t copy)
 {
 	return copy_is_whole(copy) || copy == COPY_OLD || copy == COPY_PARTIAL;
@@ -152,6 +181,7 @@ bool copies_usable(const struct core *c, unsigned int v, unsigned int node)
 	return copy_is_whole(copy) || (c->volume_intents[v].force && is_there(copy));
 }
 
+/* The copy on `node` has every acknowledged write, or an administrator has chosen it. */
 static bool is_complete(const struct core *c, unsigned int v, unsigned int node)
 {
 	return node_mask_has(c->volume_intents[v].current & config_of(c, v)->copies, node) &&
@@ -177,13 +207,13 @@ bool copies_unused(const struct core *c, unsigned int v)
 	return row->by == NODE_NONE && !row->word && !row->request.number;
 }
 
+/* Never used, and no row can have been forgotten that says otherwise: there are no data to lose. */
 static bool is_fresh(const struct core *c, unsigned int v)
 {
 	return copies_unused(c, v) && !c->copies[v].doubt && !copies_in_doubt(c, v);
 }
 
-/* The node has not said yet what it has of a volume that the row names it for; or that is being
- * made. */
+/* Only copies that the row names count: no report could make another one complete. */
 bool copies_unknown(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
@@ -273,6 +303,7 @@ bool copies_old_in(const struct core *c, uint16_t group, node_mask nodes)
 
 /* ---- the row, written by the coordinator (rules U3, U4) ---- */
 
+/* Writes a newer word of the node that was given the volume into the row (U4). True if it did. */
 static bool take_word(struct core *c, unsigned int v)
 {
 	struct volume_intent *row = &c->volume_intents[v];
@@ -289,11 +320,12 @@ static bool take_word(struct core *c, unsigned int v)
 	row->lost_s = told->lost_s;
 	row->force = row->force && !copy_is_whole(told->copy);
 	if (node_mask_count(told->with) > 1)
-		row->request = (struct request_id){.node = NODE_NONE}; /* it is as any other */
+		row->request = (struct request_id){.node = NODE_NONE}; /* the command is history */
 	row->version = intent_next_version(c);
 	return true;
 }
 
+/* The volume's group has an owner. */
 static bool is_given(const struct core *c, unsigned int v)
 {
 	uint16_t resource = config_of(c, v)->resource;
@@ -302,7 +334,10 @@ static bool is_given(const struct core *c, unsigned int v)
 	       c->intents[c->cfg.resources[resource].group].owner != NODE_NONE;
 }
 
-/* Rule U11: nobody remembers who has the newest data, and nobody uses it; they are all the same. */
+/*
+ * Ends a doubt (U11b): the group has no owner, all nodes with a copy are members, and one reports
+ * that all copies are the same. Then the row begins anew and names them all. True if so.
+ */
 static bool take_same(struct core *c, unsigned int v)
 {
 	node_mask copies = config_of(c, v)->copies;
@@ -326,8 +361,9 @@ static bool take_same(struct core *c, unsigned int v)
 }
 
 /*
- * A group that runs has got the volume by a change of the configuration, or before anybody knew who
- * has the newest data: so nobody has given it to the owner of the group yet.
+ * Gives the volume to the owner of its group, if the group was placed without it: the volume was
+ * added to the configuration later, or its row was in doubt. Only if the owner's copy is complete,
+ * no member uses the volume, and the node that had it last is not absent. True if it did.
  */
 static bool give_to_owner(struct core *c, unsigned int v)
 {
@@ -356,11 +392,11 @@ bool copies_take(struct core *c)
 
 		if (row->version.epoch == own(c)->installed.epoch) {
 			changed |= take_word(c, v) || give_to_owner(c, v);
-		} else if (is_known(c, v)) { /* rule N3 */
+		} else if (is_known(c, v)) { /* first in this view: the row gets its epoch (N3) */
 			row->version = intent_next_version(c);
 			(void)take_word(c, v);
 			changed = true;
-		} else { /* what others may know must not look older than this */
+		} else { /* in doubt: the old epoch stays, or it would beat an absent node's row */
 			changed |= take_same(c, v);
 		}
 	}
@@ -377,14 +413,14 @@ void copies_given(struct core *c, uint16_t group, uint8_t node)
 		    row->by == node || copies_in_doubt(c, v))
 			continue;
 		row->by = node;
-		row->word = c->peers[node].volumes[v].word; /* what it said before is void */
+		row->word = c->peers[node].volumes[v].word; /* only its later words count */
 		row->version = intent_next_version(c);
 	}
 }
 
 /* ---- old data by command (rule U12) ---- */
 
-/* Somebody has it, or may have it for all that is known. */
+/* A member has promoted the volume or may have, or still gives its word on the copies. */
 bool copies_in_use(const struct core *c, unsigned int v)
 {
 	uint16_t resource = config_of(c, v)->resource;
@@ -399,6 +435,10 @@ bool copies_in_use(const struct core *c, unsigned int v)
 	return false;
 }
 
+/*
+ * The command `volume promote`: the row names the target's copy alone, though it is not complete.
+ * What only other copies have is given up. Returns an enum answer_code; ANSWER_NONE: written.
+ */
 uint8_t copies_promote(struct core *c, const struct request *r)
 {
 	struct volume_intent *row = &c->volume_intents[r->object];
@@ -436,7 +476,7 @@ bool copies_written(const struct core *c, const struct request *r)
 
 /* ---- queries ---- */
 
-/* What is to stop for that has stopped. */
+/* The other site may use a volume of the group, and all that must stop here for that has (Y5). */
 static bool is_quiet(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups[group];

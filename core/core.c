@@ -72,7 +72,7 @@ static bool node_valid(const struct core_config *cfg, uint8_t i)
 	if (n->removed)
 		return !n->votes && i != cfg->self;
 	return n->n_fence_levels <= FENCE_LEVELS_MAX &&
-	       /* else it could lead a half (X8), or go on (X13) */
+	       /* a voteless node could lead a half (X8), one only cut off go on (X13) */
 	       !(cfg->fence_tie && (!n->votes || n->storage_levels));
 }
 
@@ -107,7 +107,7 @@ int core_config_validate(const struct core_config *cfg)
 		return -EINVAL;
 	if (cfg->arbiter && !arbiter_valid(cfg))
 		return -EINVAL;
-	/* docs/disk.md, B5: one of them decides between two halves */
+	/* docs/disk.md, B5: only one of disk, arbiter and fencing decides between two halves */
 	if (cfg->disk_timeout_us &&
 	    (cfg->disk_timeout_us < cfg->timeout_us || cfg->disk_timeout_us > LEASE_CONFIG_MAX_US ||
 	     cfg->arbiter || cfg->fence_tie))
@@ -136,7 +136,7 @@ static void init_epochs(struct core *c, const struct durable_state *durable)
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
 		epoch_heard(c, c->volume_intents[v].version.epoch);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		/* rules L8, Q5: either may have been */
+		/* rules L8, Q5: a view with it, or without it, may have been accepted */
 		c->peers[n].excluded = c->peers[n].included = own(c)->promised;
 	c->lease_max_us = lease_before > c->cfg.lease_us ? lease_before : c->cfg.lease_us;
 	c->lease_lowered = c->now;
@@ -203,7 +203,7 @@ static void take_fenced(struct core *c, const struct core_event *event)
 		c->by_person |= node_bit(node);
 }
 
-/* For good; or until a newer order, as after a final action. */
+/* This node is to stop: for good (LEAVE), or until a newer order, as after a final action. */
 static void told_to_stop(struct core *c, const struct core_event *event)
 {
 	const struct node_intent *row = &c->node_intents[c->self];
@@ -339,7 +339,7 @@ ha_time core_deadline(const struct core *c)
 {
 	ha_time t = ha_time_min(send_deadline(c), view_deadline(c));
 
-	if (!core_sleeps(c)) /* else the kernel looks after both (rule K21) */
+	if (!core_sleeps(c)) /* asleep, the kernel watches silence and lease (K21) */
 		t = ha_time_min(t, detect_deadline(c));
 	if (!core_sleeps(c) && c->lease_valid)
 		t = ha_time_min(t, c->lease_until);
@@ -376,7 +376,7 @@ static void check_kernel(const struct core *c)
 		assert(!incarnation ||
 		       (lease_may_grant(c, n) && incarnation == p->member_incarnation &&
 			c->delegation.excluded[n] == lease_excluded(c, n)));
-		/* rule K9: or it is being taken back */
+		/* rule K9: a delegated node is in the table, or is being taken back */
 		assert(!node_mask_has(c->delegated, n) || incarnation ||
 		       (p->taking_back && p->taking_back <= c->delegation.number));
 		assert(!p->stalled || (p->heard && p->verified));

@@ -117,7 +117,7 @@ static bool is_unused(const struct core *c)
 	return c->lease_valid ? !is_needed(c) : mode_is_empty(c);
 }
 
-/* From here on nothing counts on it; judge_hold() has it written down. */
+/* From here on nothing counts on the hold; judge_hold() has its end written down. */
 static void end_hold(struct core *c)
 {
 	struct quorum_disk *d = &c->disk;
@@ -147,7 +147,7 @@ static void let_go(struct core *c)
 	end_hold(c);
 }
 
-/* Somebody else wants it, too: he may go on. */
+/* Another node wants the hold, too: this one waits before it claims again. */
 static void yield(struct core *c)
 {
 	struct quorum_disk *d = &c->disk;
@@ -156,7 +156,7 @@ static void yield(struct core *c)
 	d->yields = d->yields < YIELDS_MAX ? (uint8_t)(d->yields + 1) : YIELDS_MAX;
 }
 
-/* Rules B6 (2), B8: above all that were read. */
+/* Rules B6 (2), B8: a claim above all claims that were read. */
 static void claim(struct core *c, enum disk_stage stage)
 {
 	uint64_t most = c->disk.beat.claim;
@@ -169,7 +169,7 @@ static void claim(struct core *c, enum disk_stage stage)
 	hurry(c);
 }
 
-/* Rules B6 (4), B7. Also one that is tried again has a number of its own: it counts from now. */
+/* Rules B6 (4), B7. Each write of the hold, also a retry, has a new number: it counts from now. */
 static void write_hold(struct core *c)
 {
 	struct quorum_disk *d = &c->disk;
@@ -211,7 +211,7 @@ static void renewed(struct core *c)
 	todo(c, TODO_AGAIN);
 }
 
-/* Rule B8. Who has it not yet begins anew: the other one may have accepted something since. */
+/* Rule B8: a higher claim was read. Without the hold yet, begin anew: the rival may have had it. */
 static void contest(struct core *c)
 {
 	if (ha_time_before(c->now, c->disk.hold_until)) {
@@ -275,13 +275,13 @@ static void taken(struct core *c, const struct disk_beat *slot)
 	c->disk.state = DISK_STATE_TAKEN;
 }
 
-/* Rule B12a: as long as what stands there is of a former life. */
+/* Rule B12a: the rows that a former life has left on the disk are replaced, once. */
 static bool replaces_rows(const struct core *c)
 {
 	return !c->disk.replaced && forget_has_caught_up(c);
 }
 
-/* Rule B12: this half decides alone, and the other one could not read yet what. */
+/* Rule B12: this half decides alone, and its newest rows are not on the quorum disk yet. */
 static bool owes_rows(const struct core *c)
 {
 	return c->disk.hold_until.us && c->disk.digest != c->stored_digest &&
@@ -364,7 +364,7 @@ static void drop_round(struct core *c)
 	d->round = 0;
 	d->digest_in_flight = d->digest = 0;
 	d->retry_at = ha_time_add(d->sent, hold_interval_us(c));
-	memset(d->ordered, 0, sizeof d->ordered); /* that may not have been written either */
+	memset(d->ordered, 0, sizeof d->ordered); /* orders to end may be unwritten, too */
 	if (d->stage != DISK_IDLE && !ha_time_before(c->now, d->hold_until))
 		end_hold(c);
 }
@@ -507,7 +507,7 @@ static ha_time next_claim(const struct core *c)
 	return ha_time_max(c->disk.blind_until, ha_time_max(all_free_at(c), half_claims_at(c)));
 }
 
-/* Who does not go first looks again before: the others may have it by now. */
+/* The half that does not go first reads again before it claims: the other may have the hold. */
 static void claim_first(struct core *c)
 {
 	struct quorum_disk *d = &c->disk;
@@ -539,7 +539,7 @@ static void judge_hold(struct core *c)
 		claim_first(c);
 }
 
-/* As others are told. One that hangs is noticed before the hold ends, as in rule B10. */
+/* The disk works, as others are told. A round that hangs is noticed before the hold ends (B10). */
 static bool answers(const struct core *c)
 {
 	const struct quorum_disk *d = &c->disk;
@@ -563,7 +563,7 @@ void disk_step(struct core *c)
 	d->fit = half_is_fit(c, d->half ? d->half : node_bit(c->self));
 	d->next = ha_time_min(d->next,
 			      ha_time_add(c->now, hold_interval_us(c))); /* a ratio has ended */
-	if (core_majority(c, own(c)->installed.members))		 /* nobody has it now */
+	if (core_majority(c, own(c)->installed.members))		 /* nobody has a hold */
 		d->blind_until = c->now;
 	beats_judge(c);
 	judge_hold(c);

@@ -115,8 +115,8 @@ static bool may_fail_over(const struct core *c, uint16_t group, uint16_t i)
 }
 
 /*
- * Another node, or the final action, once. Where that did nothing, another node is still welcome
- * when one turns up.
+ * A start has failed for good: a failover, or else the final action, once. Where that action did
+ * nothing, the group still fails over when another node turns up.
  */
 static void give_up(struct core *c, uint16_t group, uint16_t i)
 {
@@ -239,7 +239,7 @@ void drive_down(struct core *c, uint16_t group)
 		drive_down_one(c, g, i);
 }
 
-/* Rule G22, in the same order. It is no urgent stop: nothing of it was given up. */
+/* Stops what was found running and must not (G22), dependents first. It is no urgent stop. */
 void drive_astray(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups[group];

@@ -146,7 +146,7 @@ static void switch_on(struct core *c, uint8_t target, uint8_t level)
 	if (!c->cfg.fence_reboot || c->peers[target].left_incarnation)
 		return; /* who has left in good order may be off for a reason */
 	if (c->cfg.nodes[target].storage_levels & 1U << level)
-		return; /* it does that itself when it is back (X14) */
+		return; /* the node gets back to its storage by itself (X14) */
 	job->on_deadline = limit(c, target, level);
 	job->on_level = level;
 	job->on_operation = act(c, target, level, FENCE_ORDER_ON)->fence.operation;

@@ -5,7 +5,7 @@
  */
 #include "core/internal.h"
 
-/* and this half has the data for it (docs/volumes.md, U5). */
+/* Some group is wanted, and this half has the data for it (docs/volumes.md, U5). */
 static bool wanted_any(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -37,7 +37,7 @@ static bool speaks_for_half(const struct core *c)
 	return own(c)->mode == NODE_MODE_ONLINE && !place_leaves(c, c->self);
 }
 
-/* Of a group that it says it has not stopped: its resources may stop one after the other. */
+/* The longest that a group may take to stop which `n` still runs: its resources one by one. */
 static uint64_t stop_time_us(const struct core *c, unsigned int n)
 {
 	uint64_t most = 0;
@@ -71,7 +71,7 @@ ha_time fence_patience(const struct core *c, unsigned int n)
 	return ha_time_add(ha_time_max(ha_time_add(since, us), c->installed_at), word_us);
 }
 
-/* Rule X3: nor a member whose silence the view does not know of. */
+/* Rules X3, X3a: `n` has a fence device, and is silent or has had its time outside the view. */
 static bool may_be_fenced(const struct core *c, unsigned int n)
 {
 	return !is_self(c, n) && c->cfg.nodes[n].n_fence_levels &&
@@ -172,7 +172,7 @@ static void order(struct core *c, uint8_t target, uint8_t by, enum fence_why why
 		fence_say_ordered(c, target, by, why);
 }
 
-/* The rows of who does not decide are tell_job()'s. */
+/* As coordinator: orders who fences whom. On other nodes tell_job() fills these rows. */
 static void decide(struct core *c)
 {
 	/* rule J6: a view that is no majority by the next votes is about to end */
@@ -193,7 +193,7 @@ static void decide(struct core *c)
 
 /* ---- this node as executor ---- */
 
-/* Who is to do it by the coordinator's word; NODE_NONE. */
+/* Who is to fence `target`, by the coordinator's word; NODE_NONE. */
 static uint8_t told_by(const struct core *c, unsigned int target)
 {
 	uint8_t k = own(c)->installed.coordinator;
@@ -242,7 +242,7 @@ void fence_checked(struct core *c, const struct core_event *event)
 	todo(c, TODO_AGAIN);
 }
 
-/* Rule X6: in which view's order it was confirmed. A coordinator's row tells its orders. */
+/* Rule X6: tells for which view's order `target` was confirmed off. A coordinator tells orders. */
 static void tell_job(struct core *c, uint8_t target)
 {
 	struct fence_row *row = &c->peers[c->self].fences[target];
@@ -274,7 +274,7 @@ void fence_step(struct core *c)
 	}
 }
 
-/* Rule X6: that it is off; and since when, if that is the answer to an order of our view. */
+/* Rule X6: `node` tells that `target` is off; since when is known if our view ordered it. */
 static void take_off(struct core *c, uint8_t node, uint8_t target)
 {
 	const struct fence_row *row = &c->peers[node].fences[target];

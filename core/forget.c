@@ -17,7 +17,7 @@ static uint64_t *stamp_word(struct core *c, ha_time stamp, uint64_t *ret_bit)
 	return &c->stamps[(hash >> 6) % STAMP_WORDS];
 }
 
-/* As long as it may find out by them that it has forgotten something. */
+/* Notes the stamps sent before the first view: the echo of another one shows a forgotten life. */
 void forget_sends(struct core *c, ha_time stamp)
 {
 	uint64_t bit, *word = stamp_word(c, stamp, &bit);
@@ -26,7 +26,7 @@ void forget_sends(struct core *c, ha_time stamp)
 		*word |= bit;
 }
 
-/* Another one may have the same bit, but none that was sent has none. */
+/* May be true of a stamp that was not sent, but is never false of one that was. */
 static bool was_sent(struct core *c, ha_time stamp)
 {
 	uint64_t bit, *word = stamp_word(c, stamp, &bit);

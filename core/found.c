@@ -87,7 +87,7 @@ static bool came_too_early(const struct core *c, uint16_t index)
 	return false;
 }
 
-/* Unless this is so nobody knows where the group belongs, or nothing is to be done by itself. */
+/* It is known where the group belongs, and this node may act on that by itself. */
 static bool is_decided(const struct core *c, uint16_t group)
 {
 	return own(c)->installed.epoch && c->lease_valid && own(c)->warm &&

@@ -38,7 +38,7 @@ static bool may_hold(const struct core *c, uint16_t group)
 	       c->groups[group].failed_attempt != row->attempt;
 }
 
-/* Others may start it soon. */
+/* The right to run the group here has ended: others may start it soon. */
 static bool is_over(const struct core *c, uint16_t group)
 {
 	return !c->lease_valid || !site_may_run(c, group);
@@ -62,8 +62,8 @@ static void begin_anew(struct resource *r)
 	r->start_final = FINAL_OPEN;
 }
 
-/* Rule G17: a later order wants it to run, whatever becomes of its stop. That has its full time: a
- * database that writes for minutes is not to be killed for it. */
+/* Rule G17: a later order wants the resource to run, whatever becomes of its stop. The stop has its
+ * full time: a database that writes for minutes is not to be killed for it. */
 static void overrule(struct core *c, uint16_t group, uint16_t i)
 {
 	struct resource *r = &c->resources[i];

@@ -33,7 +33,7 @@ void group_init(struct core *c, const bool *leftovers)
 	todo(c, TODO_GROUPS);
 }
 
-/* What it failed for has gone (rule G24): it may start here again, or where it is. */
+/* The cause of the group's failure has gone (rule G24): it may start here again. */
 static void forget_failure(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups[group];
@@ -68,7 +68,7 @@ void group_obstacle(struct core *c, const struct core_event *event)
 	todo(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
 
-/* Back, or as far as it gets. */
+/* A restart in place is over when the group is back, or has got as far as it can. */
 static void end_restart(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups[group];
@@ -122,15 +122,15 @@ static void update_state(struct core *c, uint16_t group)
 	astray = g->astray;
 	g->astray = false;
 	if (astray && state == GROUP_OFFLINE)
-		return; /* nobody takes it for stopped, who did not take it for running */
+		return; /* no event of a stop: there was none of a start */
 	group_say(c, state == GROUP_ONLINE ? EVENT_GROUP_ONLINE : EVENT_GROUP_OFFLINE, group,
 		  c->self, g->restarting ? (uint8_t)CAUSE_RESTART : g->cause,
 		  ha_time_since(c->now, began));
 }
 
 /*
- * When something of it is due. A stop that failed is tried again, but for one of a group that is to
- * run: it waits for something else then, as for the end of maintenance mode.
+ * The resource's next deadline. A failed stop whose retry is overdue has none: its group is to run,
+ * and waits for something else, such as the end of maintenance mode.
  */
 static ha_time due(const struct core *c, const struct resource *r)
 {

@@ -71,7 +71,7 @@ bool half_goes_first(const struct core *c, node_mask half)
 
 /* ---- who is late ---- */
 
-/* It is silent, or does not hear us: what it last echoed is older than usual. */
+/* For how long `n` is silent, or has not heard us: its last echo is older than usual. */
 static uint64_t unanswered_us(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];

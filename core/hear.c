@@ -82,7 +82,7 @@ static void take_mode(struct core *c, uint8_t node, const struct vector_head *h)
 	}
 }
 
-/* Rule G29: whether the last one who served it has let go of it, and when. */
+/* Rule G29: notes when the peer that last served the group has let go of it. */
 static void take_group(struct core *c, struct peer *p, uint16_t group,
 		       const struct group_actual *is)
 {
@@ -126,7 +126,7 @@ static void take_rows(struct core *c, uint8_t node, const struct vector *v)
 	intent_merge(c, v);
 }
 
-/* An end of its grants to some node has come in sight (rules L4, K9). */
+/* Head `a` tells when the peer's grants to some node end, and `b` did not (rules L4, K9). */
 static bool end_is_told(const struct vector_head *a, const struct vector_head *b)
 {
 	for (uint8_t n = 0; n < a->n_peers; n++)
@@ -179,7 +179,7 @@ static void take_head(struct core *c, uint8_t node, const struct vector_head *h)
 	epoch_heard(c, h->promised);
 	epoch_heard(c, h->accepted.epoch);
 	epoch_heard(c, h->installed.epoch);
-	if (p->mismatch) { /* else what it says means something else (D4) */
+	if (p->mismatch) { /* its numbers may mean other nodes (D4) */
 		take_from_others(c, node, h);
 		return;
 	}

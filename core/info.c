@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* Some of it only where this site is the active one. */
+/* The end of the lease; or of the site's right, if earlier and a group here needs it. */
 static ha_time held_until(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -183,7 +183,7 @@ uint8_t core_paths(const struct core *c, uint8_t from, uint8_t to)
 	return is_self(c, from) ? c->peers[to].paths : c->peers[from].head.peer[to].paths;
 }
 
-/* Of the members (of ourselves, outside of a view): the one that has most of it. */
+/* The member (outside of a view: this node) on which the group is nearest to ONLINE. */
 static uint8_t best_holder(const struct core *c, uint16_t group)
 {
 	static const uint8_t rank[GROUP_STATE_COUNT_] = {
@@ -219,7 +219,7 @@ static void group_block_info(const struct core *c, uint16_t group, struct core_g
 		ret->blocked = (uint8_t)place_block(c, group, &ret->waits_for);
 }
 
-/* Rule K11: nothing can be agreed upon, nor given to it, before it runs again or has failed. */
+/* Rule K11: a start or stop waits until a stalled member runs again or has failed. */
 static void stall_info(const struct core *c, const struct group_intent *row,
 		       struct core_group_info *ret)
 {

@@ -32,7 +32,7 @@ static bool is_settled(const struct core *c, uint16_t group)
 	       (epoch ? epoch == own(c)->installed.epoch : forget_has_caught_up(c));
 }
 
-/* The row says so until the group is given to somebody, which may wait for its instances. */
+/* The row stays paused until the group is given to a node, which may wait for its instances. */
 static bool is_paused(const struct core *c, uint16_t group)
 {
 	const struct group_intent *row = &c->intents[group];

@@ -26,7 +26,7 @@
 /* a lease of this with the largest ratio is still a number that the wire carries */
 #define LEASE_CONFIG_MAX_US (EPOCH_MAX / RATIO_MAX / 2)
 
-/* What its kernel answered (docs/kernel.md, K11). Silences are counted by rule D3. */
+/* What a peer's kernel answered (docs/kernel.md, K11). Silences are counted by rule D3. */
 struct peer_kernel {
 	uint64_t incarnation; /* of its agent, in the newest answer; 0: none came */
 	ha_time stamp;	      /* of the probe that was answered */
@@ -113,7 +113,7 @@ struct peer {
 	ha_time objects_differ_since;
 };
 
-/* Of the final action of a start that failed; NOT_TAKEN: it was NONE, or suppressed. */
+/* How far the final action of a failed start is; NOT_TAKEN: it was NONE, or suppressed. */
 enum final_progress { FINAL_OPEN, FINAL_NOT_TAKEN, FINAL_TAKEN };
 
 struct resource {
@@ -149,7 +149,7 @@ struct question {
 	char by[20];   /* by whom */
 };
 
-/* Of what is done at once, but then ever more rarely. */
+/* Slows down what is done at once the first time, but then ever more rarely. */
 struct damper {
 	uint8_t doublings;
 	ha_time at; /* last; ZERO: never */
@@ -163,7 +163,7 @@ struct group {
 	bool restarting; /* in place, by the recovery of a monitor */
 	uint8_t failed_attempt;
 	uint8_t failed_cause;  /* CAUSE_FAILURE or CAUSE_MONITOR, */
-	uint16_t failed_by;    /* and then which one, + 1; 0: not known */
+	uint16_t failed_by;    /* with MONITOR: which monitor, + 1; 0: not known */
 	bool halted;	       /* by a final action, in that attempt: nobody is to have it (G14) */
 	uint8_t tried_attempt; /* a failed stop was tried again for this one */
 	uint8_t obstacle;      /* enum group_obstacle, here */
@@ -200,8 +200,8 @@ struct group {
 struct monitor {
 	uint8_t verdict;   /* enum monitor_status: OFFLINE before the first one */
 	bool run, failing; /* as its driver was told */
-	bool suspended;	   /* has been said */
-	bool said;	   /* its verdict, since it began to check */
+	bool suspended;	   /* as the last event said */
+	bool said;	   /* its verdict was logged, since it began to check */
 	bool due;	   /* an error that nothing was done about yet */
 	bool acting;	   /* its recovery goes on: it does not check (rule M3) */
 	uint8_t skips;	   /* bit of an enum monitor_skip: said since its last step or good check */
@@ -223,8 +223,8 @@ enum solo {
 /* This node's copy of a volume. */
 struct copy {
 	bool reported;	   /* `report` is the newest one */
-	bool told;	   /* `leave` is */
-	bool waits;	   /* its start does, for the others to connect */
+	bool told;	   /* the kernel was told `leave` */
+	bool waits;	   /* its start waits for the other copies to connect */
 	bool ready;	   /* SOLO_ASKED, and the row says so, and is kept (rule U4a) */
 	uint8_t solo;	   /* enum solo */
 	node_mask fell;	   /* were connected since `leave`, and are not any more */
@@ -251,8 +251,8 @@ struct final_origin {
 struct fence_job {
 	uint8_t state; /* enum fence_state */
 	uint8_t level, tries;
-	bool cancelled; /* it still answers */
-	uint8_t why;	/* it was (enum cancel in execute.c) */
+	bool cancelled; /* the try was cancelled; its answer still comes */
+	uint8_t why;	/* it was cancelled (enum cancel in execute.c) */
 	uint8_t on_level;
 	uint32_t operation;    /* while RUNNING */
 	uint32_t on_operation; /* switches it on again; 0: none */
@@ -296,14 +296,14 @@ struct site {
 	ha_time renewed; /* somebody else has written the same again; ZERO: not since `stands` */
 	uint32_t round;	 /* in progress; 0: none */
 	ha_time sent, next;
-	bool writes;		  /* it does */
-	struct site_record wrote; /* that */
+	bool writes;		  /* that round writes the record */
+	struct site_record wrote; /* what it writes */
 	bool lost;		  /* etcd does not answer: said */
 	bool fails_over;	  /* as it was last said */
 	struct site_right got;	  /* by what this node has written, */
 	struct site_right right;  /* and others who told it */
 	ha_time pledged;	  /* this site will not begin to be active before (rule Z12) */
-	bool by_word;		  /* it is, by the other one's word: said */
+	bool by_word;		  /* active by the other site's word: said */
 	/* a switch */
 	ha_time since;	/* the role is as it is */
 	ha_time clear;	/* nothing of the active site runs here, nor can start; ZERO: it may */
@@ -343,8 +343,8 @@ struct quorum_disk {
 	struct disk_beat beat; /* as last written */
 	ha_time left_until;    /* so long what is written down of a hold that ended may last */
 	node_mask half;	       /* exactly half of the votes, that is left with this node; 0 */
-	ha_time half_since;    /* or since another one was faster */
-	uint8_t yields;	       /* how often one was, without a break */
+	ha_time half_since;    /* when that began, or a rival was last faster */
+	uint8_t yields;	       /* how often a rival was faster, in a row */
 	node_mask against;     /* of the claim, or the hold */
 	ha_time hold_until;    /* ZERO: it is not held */
 	uint64_t epoch;	       /* of views by half, that the slot tells (rule B12) */
@@ -353,7 +353,7 @@ struct quorum_disk {
 	node_mask fresh, shown;		   /* whose slots are written; of them, said */
 	node_mask apart;		   /* who writes to another disk (rule B3a) */
 	uint64_t ordered[NODES_MAX];	   /* by node: the life that was told to end (rule B13) */
-	uint64_t told;			   /* the life of ours that was, */
+	uint64_t told;			   /* the life of ours that was told to end, */
 	ha_time told_at;		   /* when that was first read, */
 	uint64_t obeyed;		   /* and of which nothing more follows */
 	struct disk_seen seen[NODES_MAX];
@@ -362,10 +362,10 @@ struct quorum_disk {
 /* docs/kernel.md, K19 to K22 */
 struct lull {
 	node_mask pacers; /* as this node offers it; 0: it does not */
-	bool on;	  /* all do */
+	bool on;	  /* all nodes offer it */
 	ha_time since;	  /* it offers, or does not any more */
 	node_mask owed;	  /* pacers of whose kernels it has no token since it woke up */
-	bool grants_due;  /* one has just come */
+	bool grants_due;  /* such a token has just come */
 	ha_time paced[LULL_NODES_MAX];
 };
 
@@ -505,7 +505,7 @@ struct core {
 
 	/* replicated volumes (docs/volumes.md) */
 	struct copy copies[VOLUMES_MAX];
-	/* of `with`: this node has known all rows of volumes since it is (rule U11a) */
+	/* those of `with` since whose entry this node has known all rows of volumes (rule U11a) */
 	node_mask sure;
 	uint64_t stood; /* epoch of the view that members of the one proposed here came from */
 	struct volume_row past[VOLUMES_MAX]; /* of volumes that the configuration lacks (P5) */
@@ -560,7 +560,7 @@ static inline bool is_self(const struct core *c, unsigned int node)
 	return node == c->self;
 }
 
-/* With an arbiter there are two (rule A1). */
+/* The other node: with an arbiter there are just two (rule A1). */
 static inline uint8_t core_other(const struct core *c)
 {
 	return (uint8_t)node_mask_first(c->all & ~node_bit(c->self));
@@ -598,7 +598,7 @@ static inline void row_set_stop(struct group_intent *row, unsigned int i, bool s
 		(uint8_t)((row->stopped[i / 8] & ~(1U << i % 8)) | (unsigned int)stop << i % 8);
 }
 
-/* For good, or for a change of the configuration (C7). */
+/* The group is to stop: for good, or for a change of the configuration (C7). */
 static inline bool row_stops_group(const struct group_intent *row)
 {
 	return row->wanted == WANTED_OFFLINE || row->paused;

@@ -34,7 +34,7 @@ static bool is_idle(const struct core *c, uint64_t age_us)
 	return age_us >= c->cfg.interval_us + c->cfg.interval_us / 2;
 }
 
-/* For so long its first vector may be on its way, behind the answer that told of it. */
+/* How much longer a woken agent's first vector may be on its way, behind its kernel's answer. */
 static uint64_t awake_left(const struct core *c, const struct peer_kernel *k)
 {
 	uint64_t most = 2 * c->cfg.interval_us;
@@ -88,8 +88,8 @@ static void note_delay(struct core *c, struct peer_kernel *k, uint64_t us)
 				  : HA_TIME_ZERO;
 }
 
-/* Rule K11. Its last vector was sent while this agent stood still: that nothing came of it is not
- * its fault, and an earlier stall of it is over. */
+/* Rule K11. The peer's last vector was sent while this agent stood still: its loss is not the
+ * peer's fault, and an earlier stall of the peer is over. */
 static void note_missed(struct core *c, const struct probe_answer *a)
 {
 	struct peer *p = &c->peers[a->from];
@@ -170,8 +170,9 @@ uint64_t kernel_stall_limit(const struct core *c)
 }
 
 /*
- * By the word of its kernel, and by what came of it: one that goes on now and then, and of which
- * nothing ever comes, is not waited for any longer than one that does nothing.
+ * How long `node` has stalled, by its kernel's word or by its silence, whichever is longer: an
+ * agent that runs now and then, but is never heard, is waited for no longer than one that does
+ * nothing.
  */
 uint64_t kernel_stall_age(const struct core *c, unsigned int node)
 {
@@ -215,7 +216,7 @@ bool kernel_stalled(const struct core *c, unsigned int node)
 	       is_kept(k) && (k->idle || p->stalled) && kernel_stall_left(c, node);
 }
 
-/* By probe: as by a vector, and for a lease that no view without it has overtaken (K6). */
+/* A probe grants as a vector does, but not to a lease older than a view without `node` (K6). */
 static bool grants(const struct core *c, uint8_t node)
 {
 	const struct peer *p = &c->peers[node];

@@ -13,7 +13,7 @@ static void void_view(struct core *c)
 	todo(c, TODO_PLACE);
 }
 
-/* Rule L8: its lease has not gone on through a view without it, unless it knows and let go. */
+/* Rule L8: `node` has no lease, or one that is not older than the last view without it. */
 static bool never_excluded(const struct core *c, unsigned int node)
 {
 	uint64_t epoch = c->peers[node].head.lease_epoch;
@@ -260,7 +260,7 @@ static void extend_by_half(struct core *c, const ha_time until_by[NODES_MAX])
 		c->lease_until = until;
 }
 
-/* Whether it goes on by half of the votes only. */
+/* Notes, and logs, whether the lease goes on by half of the votes only. */
 static void judge_half(struct core *c)
 {
 	bool by_half = ha_time_reached(c->quorum_until, c->now);
@@ -318,8 +318,8 @@ void lease_kernel_heard(struct core *c, const struct core_event *event, uint64_t
 }
 
 /*
- * For the kernel, which goes by it where no agent runs: no longer than this site is surely the
- * active one (docs/sites.md, Z3). Once that is over, the agent stops what is concerned.
+ * The end of the lease as told to the kernel, which goes by it where no agent runs: no later than
+ * this site is surely active (docs/sites.md, Z3). After that the agent stops what is concerned.
  */
 static ha_time word(const struct core *c)
 {

@@ -85,7 +85,7 @@ static ha_time stale_at(const struct core *c)
 	return ha_time_add(oldest, lull_longest_us(c));
 }
 
-/* When a beat is late on such a link. */
+/* When a beat is late on a link that works. */
 static ha_time late_at(const struct core *c)
 {
 	uint64_t longest = 0, late = lull_late_us(c);
@@ -245,7 +245,7 @@ static bool is_quiet(struct core *c)
 	return ha_time_before(c->now, ha_time_min(late_at(c), stale_at(c)));
 }
 
-/* Else a pacer would find each answer late. */
+/* All kernels answer fast enough: with a longer round trip a pacer would find each answer late. */
 static bool answers_are_prompt(const struct core *c)
 {
 	unsigned int n;

@@ -115,7 +115,7 @@ static void stopping(struct core *c)
 	c->stopping_since = c->now;
 }
 
-/* Whoever ordered it should hear that it was accepted before the view is gone that accepts it. */
+/* Who ordered this node to stop should hear "accepted" before the view that accepts it is gone. */
 static ha_time answer_until(const struct core *c)
 {
 	return ha_time_add(c->stopping_since, c->cfg.request_timeout_us);
@@ -190,7 +190,7 @@ void mode_step(struct core *c)
 	}
 }
 
-/* Nobody has counted on its leaving before it said STOPPED. */
+/* This node stays after all: nobody counts on its leaving before it has said STOPPED. */
 void mode_stay(struct core *c)
 {
 	if (own(c)->mode != NODE_MODE_STOPPING || c->leave || c->power_given)

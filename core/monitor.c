@@ -9,7 +9,7 @@
 
 /* ---- when it checks (rule M1) ---- */
 
-/* It runs here and is not on its way to anything else. */
+/* The monitor's target runs here and is not on its way to anything else. */
 static bool target_active(const struct core *c, const struct core_monitor_config *cfg)
 {
 	if (cfg->active_resource != UINT16_MAX) {
@@ -150,8 +150,8 @@ void monitor_verdict(struct core *c, const struct core_event *event)
 }
 
 /*
- * Only when it was well for long enough: a service that dies a second after each start must get to
- * the next step of its recovery (M4).
+ * Clears a monitor's counters, but only when it was well for long enough: a service that dies a
+ * second after each start must get to the next step of its recovery (M4).
  */
 static void forget(struct core *c, uint16_t monitor)
 {
@@ -170,7 +170,7 @@ static void forget(struct core *c, uint16_t monitor)
 	clear_counters(m);
 }
 
-/* Rule G20: it has checked on without the group that it had sent away, and is well. */
+/* Rule G20: the monitor that sent the group away is well again, so the group's mark here ends. */
 static void forgive(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups[group];

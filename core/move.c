@@ -59,8 +59,8 @@ static bool can_go(const struct core *c, uint16_t group)
 }
 
 /*
- * Rule G9: failovers keep it from going back. Those for a monitor, which may be well again, do only
- * when one more would be the last: it may be needed.
+ * Rule G9: counted failovers keep a group from going back. Those for a monitor, which may be well
+ * again, do so only when one more would be the last: that one may be needed.
  */
 static bool is_counted(const struct core *c, uint16_t group)
 {
@@ -71,7 +71,7 @@ static bool is_counted(const struct core *c, uint16_t group)
 	return row->failovers && !(monitored && (!limit || row->failovers + 1 < limit));
 }
 
-/* So can all others of its team that have a node; `back`: by failback. */
+/* can_go() for all of the group's team that have a node; `back`: by failback. */
 static bool team_can_go(const struct core *c, uint16_t group, bool back)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
@@ -110,7 +110,7 @@ bool move_send(struct core *c, uint16_t group, uint8_t target, uint8_t cause)
 	return any;
 }
 
-/* What fails there may be about to fail elsewhere, too: so long it is waited for that. */
+/* How long a move waits: a monitor that fails on `node` may be about to fail elsewhere, too. */
 static uint64_t lag_us(const struct core *c, unsigned int node)
 {
 	uint64_t longest = 0;
@@ -124,8 +124,8 @@ static uint64_t lag_us(const struct core *c, unsigned int node)
 }
 
 /*
- * Rule M9. It counts as a failover, so that checks which come and go do not move it for ever; at
- * the limit it stays where it is.
+ * Moves the group to a node that its monitors prefer (M9). That counts as a failover, so that
+ * checks which come and go do not move it for ever; at the limit it stays where it is.
  */
 static bool move_where_preferred(struct core *c, uint16_t group)
 {
@@ -152,8 +152,8 @@ static bool move_where_preferred(struct core *c, uint16_t group)
 	return true;
 }
 
-/* Rule G16: nobody reaches it there. It stays unless another node is sure to be better. If it is
- * reached its monitors may prefer another one. */
+/* Rule G16: a group that no client reaches moves, if another node is sure to be better. One that is
+ * reached may move to a node that its monitors prefer. */
 bool move_where_reached(struct core *c, uint16_t group)
 {
 	const struct group_intent *row = &c->intents[group];
@@ -172,8 +172,8 @@ bool move_where_reached(struct core *c, uint16_t group)
 }
 
 /*
- * Rule G9. Never while failovers are counted: a better node that is broken must not wear out the
- * limit (G10). To one whose link comes and goes, ever more rarely.
+ * Failback (G9). Never while failovers are counted: a better node that is broken must not wear out
+ * the limit (G10). To a node whose link comes and goes, ever more rarely.
  */
 bool move_back(struct core *c, uint16_t group)
 {
@@ -199,8 +199,9 @@ bool move_back(struct core *c, uint16_t group)
 }
 
 /*
- * What keeps it from its node may keep it from the next one and the one after: if it is a gate or
- * an obstacle, those that are well go with it ever more rarely. Failed starts end by their marks.
+ * The group cannot run beside those that it follows, so all move (G21). A gate or an obstacle may
+ * keep it from the next node, too: then they move ever more rarely. Failed starts end by their
+ * marks.
  */
 bool move_together(struct core *c, uint16_t group)
 {

@@ -160,7 +160,7 @@ static bool is_open(const struct core *c, const struct request_id *id)
 	return false;
 }
 
-/* Somebody has heard that it was agreed on, and may not be able to tell. */
+/* Some node runs with that configuration already: so it was agreed on. */
 static bool has_begun(const struct core *c, uint64_t hash)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
@@ -176,7 +176,7 @@ static bool strangers_are_out(const struct core *c)
 	       place_are_out(c, core_voters(c) & ~own(c)->installed.members);
 }
 
-/* Rule J3; rule J9: that stays so, also if the others are lost. */
+/* The row of the change is on all members' disks (J3), or was before others were lost (J9). */
 static bool all_know(const struct core *c)
 {
 	return (own(c)->installed.epoch && rows_durability(c) == DURABLE_EVERYWHERE &&
@@ -186,9 +186,8 @@ static bool all_know(const struct core *c)
 }
 
 /*
- * Rule C1: all or none. It is on our disk, and the command that wrote it is not waiting for
- * another one's, unless somebody has begun. A coordinator that is lost meanwhile leaves the row to
- * the next one.
+ * Rule C1: all apply a configuration, or none. Its row is on our disk, and the command that wrote
+ * it waits for no other disk, or somebody has begun. A lost coordinator leaves the row to the next.
  */
 static bool is_agreed(const struct core *c)
 {
@@ -279,7 +278,7 @@ static bool is_stopped(uint8_t mode)
 	return mode == NODE_MODE_STOPPED || mode == NODE_MODE_STOPPING;
 }
 
-/* Told to leave it would do what it does already. One that has been told to stay may not know. */
+/* An order to leave would change nothing for `node`. One that was told to stay may not know yet. */
 static bool is_leaving(const struct core *c, uint8_t node, uint8_t power)
 {
 	const struct node_intent *row = &c->node_intents[node];

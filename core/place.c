@@ -1,8 +1,28 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The coordinator's work: who owns what (rules Q4, N3, G3 to G6, G8 to G10, S2). Ownership changes
- * in two steps: the row is revoked (owner: nobody) and merged by every member, then, when all of
- * them have reported the group OFFLINE and every absent node has a proof, it is given away.
+ * Which node runs which group. Only the coordinator of the view (the present members) decides that,
+ * and it starts and stops nothing: it writes the group's row (struct group_intent), heartbeats
+ * carry the row to all nodes, and each node obeys it (goal.c). A row says whether the group is
+ * wanted, its owner (the one node that may run it), its target (where it should go next), and the
+ * cause of the last change.
+ *
+ * So that a group never runs twice, it changes nodes in two steps (G3):
+ *  - take_away(): the owner becomes nobody, and the former owner stops the group;
+ *  - give(): the best node (choose.c) becomes the owner, once every member knows that row and
+ *    reports the group OFFLINE, and no absent node (one outside the view) may still run it. That
+ *    takes a proof (proof.c): the node's lease has run out, it was fenced, it stopped cleanly...
+ *
+ * place_step(), the only entry, goes in this order:
+ *  1. After a start of the whole cluster, wait a while for all nodes: is_warm().
+ *  2. Once in each view, when all members know the same rows (synced()), write the rows again with
+ *     the view's epoch, since nodes start nothing by older ones: reaffirm().
+ *  3. Update the rows of replicated volumes (copies.c).
+ *  4. For each group do the first of these that applies, in place_groups(): take it away; forget
+ *     old failures or try again (retry.c); set a better node as target (move.c), so that a later
+ *     pass takes it away; give it to a node, or back to the one that has not stopped it yet.
+ *  5. Note the absent nodes for which a group waits until they are fenced (fence.c sees to that).
+ *
+ * The say_*() functions only log events. Rules in brackets: docs/protocol.md, docs/operations.md.
  */
 #include "core/internal.h"
 
@@ -15,6 +35,7 @@ static void say_proof(struct core *c, unsigned int a, enum proof proof)
 		 own(c)->installed.members, c->peers[a].silence_us);
 }
 
+/* Dark: the kernel of absent node `a` has said that it answers for no floating IP (Q6). */
 static void say_dark(struct core *c, unsigned int a)
 {
 	if (node_mask_has(c->dark_said, a) || !place_is_dark(c, a))
@@ -33,7 +54,7 @@ static void say_wait(struct core *c, unsigned int a, ha_time at)
 		 at.us == UINT64_MAX ? 0 : ha_time_since(at, c->now));
 }
 
-/* Else the next view is near, and a proof may come with it. */
+/* No member has accepted another view. If one has, that view is near and may bring a proof. */
 static bool is_whole(const struct core *c)
 {
 	unsigned int n;
@@ -46,8 +67,8 @@ static bool is_whole(const struct core *c)
 }
 
 /*
- * Rule G3, second half: who outside the view may hold something, and all of them whose proof does
- * not come by waiting (rule X1).
+ * The absent nodes without a proof, which may still run groups (G3). Those of them whose proof will
+ * not come by waiting are added to *ret_for_ever: only fencing helps there (X1).
  */
 static node_mask find_unproven(struct core *c, node_mask *ret_for_ever)
 {
@@ -62,7 +83,7 @@ static node_mask find_unproven(struct core *c, node_mask *ret_for_ever)
 			say_proof(c, a, proof);
 			continue;
 		}
-		/* rule X3a: it can still say so itself */
+		/* a node that is still heard gets time to stop by itself and say so (X3a) */
 		if (at.us == UINT64_MAX && !ha_time_reached(fence_patience(c, a), c->now))
 			at = fence_patience(c, a);
 		say_dark(c, a);
@@ -76,8 +97,8 @@ static node_mask find_unproven(struct core *c, node_mask *ret_for_ever)
 }
 
 /*
- * Rule G22: a member that has just taken another configuration does not say at once that it looks
- * whether something new runs.
+ * After a change of the configuration, member `n` gets two heartbeats to report that it is looking
+ * whether new resources run already (G22). True when that time is over.
  */
 static bool has_looked(struct core *c, unsigned int n)
 {
@@ -89,7 +110,10 @@ static bool has_looked(struct core *c, unsigned int n)
 	return false;
 }
 
-/* Rule N3: everybody accepted this view, and knows and told all rows. */
+/*
+ * The members' reports can be trusted: each member has accepted this view and has the same rows as
+ * this node, and all that it reports of its groups has arrived here (N3).
+ */
 static bool synced(struct core *c)
 {
 	unsigned int n;
@@ -99,7 +123,7 @@ static bool synced(struct core *c)
 			return false;
 		if (is_self(c, n))
 			continue;
-		if (!core_same_objects(c, n)) /* its rows may be about other groups (C3) */
+		if (!core_same_objects(c, n)) /* its indexes may mean other groups (C3) */
 			return false;
 		if (c->peers[n].head.intent_digest != own(c)->intent_digest ||
 		    !peer_actual_complete(c, n))
@@ -108,7 +132,10 @@ static bool synced(struct core *c)
 	return true;
 }
 
-/* After a start of the whole cluster groups wait for all nodes, to start where they belong (S2). */
+/*
+ * Whether groups may be placed yet. After a start of the whole cluster they wait for all nodes, at
+ * most startup_wait, so that they start where they belong (S2). Sets `warm` when the wait ends.
+ */
 static bool is_warm(struct core *c)
 {
 	node_mask here = own(c)->installed.members;
@@ -118,7 +145,7 @@ static bool is_warm(struct core *c)
 		const struct peer *p = &c->peers[n];
 
 		if (p->heard && p->left_incarnation)
-			here |= node_bit(n); /* it is there, and will not come */
+			here |= node_bit(n); /* it has stopped cleanly: no use waiting for it */
 	}
 	if (!own(c)->warm && (!(core_all(c) & ~here) || ha_time_reached(until, c->now))) {
 		core_say(c, EVENT_STARTUP_DONE, NODE_NONE, own(c)->installed.members,
@@ -136,11 +163,12 @@ static bool is_warm(struct core *c)
 	return false;
 }
 
+/* What the members report of one group. */
 struct survey {
 	node_mask active;      /* starting or online */
 	node_mask not_offline; /* anything but proven stopped */
-	node_mask found;       /* stopped, but something of it runs (rule G22) */
-	node_mask looking;     /* whether it does */
+	node_mask found;       /* a resource runs that no agent has started (G22) */
+	node_mask looking;     /* still looking for such resources */
 };
 
 static struct survey survey(const struct core *c, uint16_t group)
@@ -164,6 +192,7 @@ static struct survey survey(const struct core *c, uint16_t group)
 	return s;
 }
 
+/* Writes a new version of the row; with `owner` NODE_NONE that takes the group away. */
 static void write_owner(struct core *c, uint16_t group, uint8_t owner, uint8_t cause)
 {
 	struct group_intent *row = &c->intents[group];
@@ -176,7 +205,8 @@ static void write_owner(struct core *c, uint16_t group, uint8_t owner, uint8_t c
 		c->groups[group].under_way = false;
 		copies_given(c, group, owner);
 	}
-	/* a target stays until it is reached; then as long as a command is why it is there (G9) */
+	/* The target outlasts the time without an owner. With a new owner it is dropped, unless a
+	 * command named that very node: then it stays, and prevents a failback (G9). */
 	if (owner != row->owner && !row->paused &&
 	    (owner == NODE_NONE ? row->target == row->owner
 				: owner != row->target || cause != CAUSE_ADMIN))
@@ -193,7 +223,7 @@ static void say_placed(struct core *c, uint16_t group)
 		  row->version.counter);
 }
 
-/* Why the owner of a row can no longer be it; CAUSE_NONE: it can. */
+/* Why the owner cannot keep the group; CAUSE_NONE: it can. Without an owner: the row's cause. */
 static uint8_t loss_cause(const struct core *c, uint16_t group)
 {
 	const struct group_intent *row = &c->intents[group];
@@ -208,17 +238,21 @@ static uint8_t loss_cause(const struct core *c, uint16_t group)
 	if (!site_may_start(c, group))
 		return CAUSE_SITE;
 	if (place_misses_hold(c, owner) && c->peers[owner].groups[group].state == GROUP_OFFLINE)
-		return CAUSE_FAILOVER; /* it cannot start it */
+		return CAUSE_FAILOVER; /* without the quorum disk it gets no lease (B10) */
 	if (!place_failed(c, group, owner) && copies_lost(c, group, owner))
-		return CAUSE_START;
+		return CAUSE_START; /* it lacks the data: no failure of the group (U5) */
 	if (!place_failed(c, group, owner))
 		return node_mask_has(c->groups[group].shut, owner) ? CAUSE_GATE : CAUSE_NONE;
+	/* the group has failed there; if a final action halted it, no other node gets it (G14) */
 	if (c->peers[owner].groups[group].halted)
 		return CAUSE_NONE;
 	return c->peers[owner].groups[group].by_monitor ? CAUSE_MONITOR : CAUSE_FAILURE;
 }
 
-/* Rule G8: a restart of the whole cluster places what only a person was to place. */
+/*
+ * With manual failover, a group that has lost its node waits for a command. A start of the whole
+ * cluster (`cold`) ends that wait: the cause becomes an ordinary start (G8).
+ */
 static uint8_t forgive(const struct core *c, uint16_t group, uint8_t cause)
 {
 	bool lost = cause == CAUSE_FAILOVER || cause == CAUSE_FAILURE || cause == CAUSE_MONITOR ||
@@ -228,13 +262,17 @@ static uint8_t forgive(const struct core *c, uint16_t group, uint8_t cause)
 								       : cause;
 }
 
-/* Rule N3 and G4: every row gets the new epoch; only a group found running keeps an owner. */
+/*
+ * Writes the group's row in the epoch of this view (N3). The group has an owner afterwards only if
+ * a member runs it (G4); otherwise give() places it anew.
+ */
 static void reaffirm_group(struct core *c, uint16_t group)
 {
 	struct group_intent *row = &c->intents[group];
 	struct survey s = survey(c, group);
 	uint8_t owner = NODE_NONE, cause = forgive(c, group, loss_cause(c, group));
 
+	/* to be stopped: the owner stays only while its stop waits for another group (G13) */
 	if (row_stops_group(row)) {
 		bool waits = node_mask_has(s.active, row->owner) &&
 			     wait_stop_for(c, group) != UINT16_MAX;
@@ -242,6 +280,8 @@ static void reaffirm_group(struct core *c, uint16_t group)
 		write_owner(c, group, waits ? row->owner : (uint8_t)NODE_NONE, row->cause);
 		return;
 	}
+	/* If only others run it, the lowest of them keeps it. Not if the row has taken it away; but
+	 * with an arbiter such a row may have been written without that node (A8). */
 	if (node_mask_has(s.active, row->owner))
 		owner = row->owner;
 	else if (s.active && (row->owner != NODE_NONE || c->cfg.arbiter))
@@ -253,12 +293,14 @@ static void reaffirm_group(struct core *c, uint16_t group)
 	write_owner(c, group, owner, cause);
 }
 
+/* Once in each view: the rows of volumes, groups, nodes, cluster and monitors get its epoch. */
 static void reaffirm(struct core *c)
 {
 	c->reaffirmed = true;
-	if (alone_in_view(c)) /* take_in() */
+	if (alone_in_view(c)) /* then take_in() does it, group by group (A7) */
 		return;
-	(void)copies_take(c); /* whoever keeps a group is given its volumes by these rows */
+	/* first: a group that keeps its owner hands its volumes to it by these rows */
+	(void)copies_take(c);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		reaffirm_group(c, g);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
@@ -279,7 +321,10 @@ static void say_conflict(struct core *c, uint16_t group, node_mask active)
 	c->groups[group].conflict = conflict;
 }
 
-/* Rule G14: a final action stopped it for everybody, which the row must outlive that node for. */
+/*
+ * A final action has stopped the group on its owner, and no other node is to start it. Notes that
+ * in the row, where it outlives the owner (G14). True if the row has changed.
+ */
 static bool note_halt(struct core *c, uint16_t group)
 {
 	struct group_intent *row = &c->intents[group];
@@ -293,7 +338,10 @@ static bool note_halt(struct core *c, uint16_t group)
 	return true;
 }
 
-/* Why it is to leave its node, whether it could stay or not; CAUSE_NONE: it is not. */
+/*
+ * Why the group is to leave its owner; CAUSE_NONE: it stays. Beyond loss_cause(): it is not wanted,
+ * has another node as target, is paused (C7), or is apart from the groups that it follows (G21).
+ */
 static uint8_t leave_cause(const struct core *c, uint16_t group)
 {
 	const struct group_intent *row = &c->intents[group];
@@ -306,7 +354,10 @@ static uint8_t leave_cause(const struct core *c, uint16_t group)
 	return wait_parted(c, group) ? (uint8_t)CAUSE_TOGETHER : (uint8_t)CAUSE_NONE;
 }
 
-/* Takes the row away from an owner that cannot be it any more. True if the row has changed. */
+/*
+ * The first step of a move or stop: sets the owner to nobody if the group is to leave it. Also
+ * calls off a pause or a move that has lost its reason. True if the row has changed.
+ */
 static bool take_away(struct core *c, uint16_t group)
 {
 	struct group_intent *row = &c->intents[group];
@@ -315,14 +366,15 @@ static bool take_away(struct core *c, uint16_t group)
 
 	if (owner == NODE_NONE)
 		return false;
-	if (row->paused && !pause_lasts(c, group)) { /* its stop still waited for another one */
+	/* the change of the configuration is over before the group was stopped for it (C7) */
+	if (row->paused && !pause_lasts(c, group)) {
 		row->version = intent_next_version(c);
 		row->paused = false;
 		row->target = row->cause == CAUSE_ADMIN ? row->target : (uint8_t)NODE_NONE;
 		return true;
 	}
 	if (sent && (!node_mask_has(own(c)->installed.members, row->target) ||
-		     place_leaves(c, row->target))) { /* there is no way any more: it stays */
+		     place_leaves(c, row->target))) { /* the target is gone or leaves: no move */
 		row->version = intent_next_version(c);
 		row->target = NODE_NONE;
 		return true;
@@ -332,20 +384,24 @@ static bool take_away(struct core *c, uint16_t group)
 		wait_stop_clear(c, group);
 		return node_mask_has(own(c)->installed.members, owner) && note_halt(c, group);
 	}
+	/* `ordered`: a stop that was asked for; `well`: the group goes, but has not failed */
 	ordered = !sent && (cause == CAUSE_ADMIN || cause == CAUSE_LEAVE || cause == CAUSE_SITE ||
 			    cause == CAUSE_CHANGE);
 	well = ordered || sent || cause == CAUSE_TOGETHER || cause == CAUSE_GATE;
-	/* maintenance mode stops nothing (O1); who stops in good order may wait (G13, G21) */
+	/* Maintenance mode allows only ordered stops (O1). A group that is well keeps its owner
+	 * while it waits for other groups to stop first (G13, G21). */
 	if ((!ordered && core_suspended(c)) || (well && wait_stop(c, group)))
 		return false;
 	write_owner(c, group, NODE_NONE, cause);
+	/* a group that is on its way is placed even if maintenance mode begins meanwhile (O1) */
 	c->groups[group].under_way = well && !core_suspended(c);
+	/* with manual failover it waits for the gate (a monitor) to open on this same node (M8) */
 	if (cause == CAUSE_GATE && c->cfg.groups[group].failover_manual)
 		row->target = owner;
 	return true;
 }
 
-/* Something is wrong with each node that could have it else. */
+/* Blocks that come from what is wrong on certain nodes; place_left_out() names those. */
 static bool is_left_out(enum group_block block)
 {
 	return block == GROUP_BLOCK_EXCLUDED || block == GROUP_BLOCK_UNFIT ||
@@ -353,7 +409,7 @@ static bool is_left_out(enum group_block block)
 	       block == GROUP_BLOCK_IN_USE;
 }
 
-/* Why it stays where it is, once for each reason. */
+/* Logs why the group is not placed, once for each reason and attempt. */
 static void say_block(struct core *c, uint16_t group, enum group_block block)
 {
 	const struct group_intent *row = &c->intents[group];
@@ -367,7 +423,7 @@ static void say_block(struct core *c, uint16_t group, enum group_block block)
 	if (block == GROUP_BLOCK_NONE || block == GROUP_BLOCK_WAIT ||
 	    block == GROUP_BLOCK_UNCHECKED || block == GROUP_BLOCK_SITE ||
 	    block == GROUP_BLOCK_CHANGE)
-		return; /* a wait has an event of its own, or is short; and so has a passive site */
+		return; /* these are short, or have events of their own */
 	if (block == GROUP_BLOCK_LIMIT) {
 		group_say(c, EVENT_GROUP_FAILOVER_LIMIT, group, NODE_NONE, row->failovers,
 			  cfg->failover_limit, cfg->failover_window_us);
@@ -381,19 +437,22 @@ static void say_no_target(struct core *c, uint16_t group)
 	uint8_t attempt = c->intents[group].attempt;
 
 	if (wait_all_leave(c))
-		return; /* that is what was wanted */
+		return; /* the whole cluster stops: no node is missed */
 	if (c->groups[group].no_target_attempt != attempt)
 		group_say(c, EVENT_GROUP_NO_TARGET, group, NODE_NONE, place_failed_on(c, group));
 	c->groups[group].no_target_attempt = attempt;
 }
 
-/* Rule G22: something of it may run elsewhere. */
+/* A member other than `node` runs a resource of the group unasked, or any still looks (G22). */
 static bool is_found_beside(const struct survey *s, uint8_t node)
 {
 	return s->looking || (s->found & ~node_bit(node));
 }
 
-/* The others stop it when the row says where it is to go. True if that is new. */
+/*
+ * Names the future owner as target, so that other members stop what they found running of the group
+ * (G22). True if the row has changed.
+ */
 static bool announce(struct core *c, uint16_t group, uint8_t node)
 {
 	struct group_intent *row = &c->intents[group];
@@ -406,7 +465,10 @@ static bool announce(struct core *c, uint16_t group, uint8_t node)
 	return true;
 }
 
-/* Gives a free group to the best node. True if it did. */
+/*
+ * The second step: gives a group that is OFFLINE on all members to the best node, or logs why not.
+ * True if a row has changed, which may also be just a target on the way there.
+ */
 static bool give(struct core *c, uint16_t group, const struct survey *s)
 {
 	struct group_intent *row = &c->intents[group];
@@ -414,6 +476,7 @@ static bool give(struct core *c, uint16_t group, const struct survey *s)
 	enum group_block block = place_block(c, group, &other);
 	uint8_t owner = place_choose(c, group);
 
+	/* no node for it beside the groups that it follows: try to move them all (G21) */
 	if (owner == NODE_NONE &&
 	    (block == GROUP_BLOCK_NONE || block == GROUP_BLOCK_WAIT ||
 	     (is_left_out(block) && block != GROUP_BLOCK_EXCLUDED)) &&
@@ -421,7 +484,7 @@ static bool give(struct core *c, uint16_t group, const struct survey *s)
 		return true;
 	say_block(c, group, block);
 	if (is_left_out(block) || (block == GROUP_BLOCK_NONE && owner == NODE_NONE))
-		c->groups[group].under_way = false; /* nobody can have it: it has arrived nowhere */
+		c->groups[group].under_way = false; /* no node can take it: its move is over */
 	if (block == GROUP_BLOCK_WAIT)
 		wait_start(c, group, other);
 	if (block == GROUP_BLOCK_CHANGE)
@@ -435,10 +498,11 @@ static bool give(struct core *c, uint16_t group, const struct survey *s)
 	}
 	if (is_found_beside(s, owner))
 		return !s->looking && announce(c, group, owner);
+	/* alone with an arbiter: only if nobody answers for its floating IPs (A5, A6) */
 	if (!ask_is_free(c, group))
 		return false;
 	c->groups[group].no_target_attempt = 0;
-	/* rule G10: a node that was lost is not the group's fault */
+	/* only failures of the group count towards its failover limit, not lost nodes (G10) */
 	if ((row->cause == CAUSE_FAILURE || row->cause == CAUSE_MONITOR) &&
 	    row->failovers < FAILOVERS_HALTED - 1)
 		row->failovers++;
@@ -448,8 +512,9 @@ static bool give(struct core *c, uint16_t group, const struct survey *s)
 }
 
 /*
- * Rule G17: a later order wants it again, and only one node has not stopped it yet: there it is at
- * once, whatever holds up its stop.
+ * A group that was taken away in good order is wanted again, and just one member has not stopped it
+ * yet. That member gets it back at once, even if its stop hangs (G17), provided that it may have
+ * the group, no other node is the target, and nothing blocks a start. True if so.
  */
 static bool give_back(struct core *c, uint16_t group, const struct survey *s)
 {
@@ -464,7 +529,7 @@ static bool give_back(struct core *c, uint16_t group, const struct survey *s)
 	    (row->target != NODE_NONE && row->target != node) || !place_listed(c, group, node) ||
 	    !place_candidate(c, group, node) ||
 	    c->peers[node].groups[group].state == GROUP_UNKNOWN || is_found_beside(s, node) ||
-	    wait_drawn_from(c, group, node) || /* it would be taken away again at once */
+	    wait_drawn_from(c, group, node) || /* those that it follows run elsewhere */
 	    place_block(c, group, &other) != GROUP_BLOCK_NONE)
 		return false;
 	write_owner(c, group, node, row->cause);
@@ -473,8 +538,9 @@ static bool give_back(struct core *c, uint16_t group, const struct survey *s)
 }
 
 /*
- * Rule A7: alone, this node takes in the rows of what runs here, and of what is proven free. All
- * others may be what the other one goes by. False: it is none of ours for now.
+ * Of two nodes with an arbiter, one that is alone reaffirms a row only if the group runs here, or
+ * is wanted and proven free: the other node may still go by all other rows (A7). False: leave this
+ * group alone for now. In any other view always true.
  */
 static bool take_in(struct core *c, uint16_t group, bool *changed)
 {
@@ -492,6 +558,7 @@ static bool take_in(struct core *c, uint16_t group, bool *changed)
 	return true;
 }
 
+/* A group without an owner no longer waits to stop, one with an owner no longer to start. */
 static void forget_waits(struct core *c, uint16_t group)
 {
 	const struct group_intent *row = &c->intents[group];
@@ -504,7 +571,7 @@ static void forget_waits(struct core *c, uint16_t group)
 	}
 }
 
-/* Rule X1: nothing but the proof is missing. */
+/* The group needs an owner, a node could take it and nothing blocks it: worth fencing for (X1). */
 static bool would_give(const struct core *c, uint16_t group)
 {
 	const struct group_intent *row = &c->intents[group];
@@ -520,7 +587,7 @@ static node_mask bit_of(uint8_t node)
 	return node == NODE_NONE ? 0 : node_bit(node);
 }
 
-/* One pass over all groups. `all_told`: rule N3 holds at this moment. */
+/* One pass over all groups. `all_told`: synced() holds now. True if a row has changed. */
 static bool place_groups(struct core *c, bool all_told)
 {
 	node_mask for_ever = 0, needed = 0, unproven = find_unproven(c, &for_ever);
@@ -535,8 +602,11 @@ static bool place_groups(struct core *c, bool all_told)
 		say_conflict(c, g, s.active);
 		forget_waits(c, g);
 		c->groups[g].may_run_on = place_may_run_on(c, g, unproven);
+		/* To be fenced: who gets no proof by waiting; if all have one, the node where the
+		 * group did not stop or its disk is in use (Q4, G30). */
 		if (would_give(c, g))
 			needed |= for_ever | (unproven ? 0 : bit_of(c->groups[g].may_run_on));
+		/* free: no absent node may still run it */
 		bool free = c->groups[g].may_run_on == NODE_NONE;
 		if (take_away(c, g) || retry_step(c, g, s.active) ||
 		    (free && all_told && (move_where_reached(c, g) || move_back(c, g))))
@@ -545,12 +615,16 @@ static bool place_groups(struct core *c, bool all_told)
 			 all_told && (s.not_offline ? give_back(c, g, &s) : give(c, g, &s)))
 			changed = true;
 	}
+	/* a site that gives up the active role needs a proof for every absent node, too (Z6) */
 	c->fence_needed = needed | (c->cluster.site == SITE_LEAVES ? for_ever : 0);
 	site_look(c, !unproven && all_told && !changed);
 	return changed;
 }
 
-/* Another coordinator has decided since, and this one does not know what became of it (rule O1). */
+/*
+ * Only the coordinator knows which groups are on their way to another node (O1). A node that is not
+ * the coordinator forgets them: another one decides meanwhile.
+ */
 static void forget_ways(struct core *c)
 {
 	for (uint16_t g = 0; !is_coordinator(c) && g < c->cfg.n_groups; g++)
@@ -561,10 +635,12 @@ void place_step(struct core *c)
 {
 	if (!todo_is(c, TODO_PLACE) && !ha_time_reached(c->place_deadline, c->now))
 		return;
+	/* a group that failed or was found running here may have a better node now (G14, G22) */
 	if (c->stalled || c->found)
-		todo(c, TODO_GROUPS); /* rules G14, G22: another node may be able, or better, now */
+		todo(c, TODO_GROUPS);
 	todo_done(c, TODO_PLACE);
 	c->place_deadline = HA_TIME_NEVER;
+	/* only the coordinator goes on, and only while it knows of no newer view (N2, A4) */
 	if (!is_coordinator(c) || !core_settled(c, c->self) ||
 	    alone_is_overtaken(c, &own(c)->installed)) {
 		c->reaffirmed = c->reaffirmed && is_coordinator(c);
@@ -579,9 +655,11 @@ void place_step(struct core *c)
 			return;
 		reaffirm(c);
 	}
-	bool taken = copies_take(c); /* before anybody else is given what was not used */
+	/* volumes first: their last owner's word counts only until another node is given them */
+	bool taken = copies_take(c);
 	if (place_groups(c, all_told) || taken)
 		intent_changed(c);
+	/* ends a change of nodes, votes or takeover once all go by it (J4, J9) */
 	regroup_settle(c, c->cluster.fences &&
 				  place_are_off(c, core_all(c) & ~own(c)->installed.members));
 }

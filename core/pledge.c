@@ -7,8 +7,8 @@
 
 #define TOLD_MAX (UINT16_MAX - 1)
 
-/* Half more than a site with the same settings needs, since it is renewed while it lasts. It hangs
- * on the configuration alone: who has restarted may have promised it in a former life. */
+/* How long a pledge lasts: half more than a site with the same settings needs, as it is renewed
+ * meanwhile. By the configuration alone: who has restarted may have pledged in a former life. */
 static uint64_t length_us(const struct core *c)
 {
 	uint64_t needed = c->cfg.site_lease_us + c->cfg.site_margin_us + c->cfg.stall_timeout_us +
@@ -42,7 +42,7 @@ void pledge_begin(struct core *c)
 		c->site.pledged = ha_time_max(c->site.pledged, ha_time_add(c->now, length_us(c)));
 }
 
-/* Not each small difference, else it would grow by what members tell each other, for ever. */
+/* Takes over a member's pledge only if clearly longer: echoes would prolong it for ever. */
 void pledge_heard(struct core *c, const struct vector_head *h)
 {
 	ha_time until = ha_time_add(c->now, told_us(h));
@@ -51,7 +51,7 @@ void pledge_heard(struct core *c, const struct vector_head *h)
 		c->site.pledged = until;
 }
 
-/* Until when a peer has surely promised it: its vector was sent after that stamp of ours. */
+/* Until when a peer has surely pledged: its vector was sent after the stamp of ours it echoes. */
 static ha_time peer_until(const struct core *c, unsigned int node)
 {
 	const struct vector_head *h = &c->peers[node].head;
@@ -92,7 +92,7 @@ bool pledge_binds(const struct core *c)
 {
 	unsigned int n;
 
-	if (!c->cfg.site_lease_us) /* any more */
+	if (!c->cfg.site_lease_us) /* etcd is not configured any more */
 		return ha_time_before(c->now, c->site.pledged);
 	if (!c->cluster.site_term)
 		return false; /* nobody was ever active */
@@ -142,7 +142,7 @@ uint64_t pledge_left_us(const struct core *c, ha_time now)
 
 /* ---- at the active site ---- */
 
-/* While etcd answers, it has more than that left. */
+/* Less than 0.7 of the site's lease is left, which does not happen while etcd answers. */
 bool pledge_is_needed(const struct core *c, ha_time now)
 {
 	return c->cfg.site_lease_us && site_is_active(c->cluster.site) &&

@@ -7,11 +7,11 @@
 #include "core/internal.h"
 
 /* ---- at the passive site ---- */
-void pledge_begin(struct core *c);	 /* the active one needs it */
+void pledge_begin(struct core *c);	 /* the active site asks for a pledge */
 bool pledge_binds(const struct core *c); /* this site may not begin to be active yet */
-/* For so long at least it will not; 0: that cannot be said. */
+/* For so long at least this site will not begin to be active; 0: that cannot be said. */
 uint64_t pledge_left_us(const struct core *c, ha_time now);
-/* What members tell of it in `site_left`, and hear. */
+/* What members tell of the pledge in `site_left`, and hear. */
 uint16_t pledge_told(const struct core *c, ha_time now);
 void pledge_heard(struct core *c, const struct vector_head *h);
 

@@ -38,7 +38,7 @@ static bool has_to_end(const struct core *c, uint8_t by)
 	return !c->lease_valid && !mode_is_empty(c) && !(p->heard && p->head.peer[c->self].heard);
 }
 
-/* Since it first read this order, which stays on the disk, it was in a view with who gave it. */
+/* The order, which stays on the disk, is void: this node was in a view with its giver since. */
 static bool is_settled(struct core *c, const struct disk_order *order)
 {
 	struct quorum_disk *d = &c->disk;
@@ -51,7 +51,7 @@ static bool is_settled(struct core *c, const struct disk_order *order)
 	       ha_time_before(d->told_at, c->installed_at);
 }
 
-/* As on_quorum_loss has it, but it must not go on. */
+/* Obeys an order to end by the action of on_quorum_loss; by a reboot if that is too mild. */
 void poison_obey(struct core *c, const struct disk_order *order)
 {
 	static const struct final_origin nobody = {UINT16_MAX, UINT16_MAX, UINT16_MAX};

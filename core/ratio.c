@@ -5,7 +5,7 @@
 /* A dead peer is found within this after a ratio that shrank, however large that was (rule R4). */
 #define OLD_TIMEOUT_MAX_US (60 * USEC_PER_SEC)
 
-/* While it runs, what is left of it is written this often (rule R6). */
+/* While a ratio runs, what is left of it is written this often (rule R6). */
 #define LEFT_WRITE_US (60 * USEC_PER_SEC)
 
 /* By the cluster row and our own count; whether the disk allows it yet is another matter (R5). */
@@ -22,8 +22,8 @@ static uint64_t wanted_lease_us(const struct core *c)
 }
 
 /*
- * Rules R4, R5: the larger one of ours, but no longer than the lease that the peer tells, and
- * of the timeout that it tells.
+ * The timeout for a peer (R4, R5): ours, cut to the lease that the peer tells; or the timeout that
+ * the peer tells, if that is larger.
  */
 static uint64_t limit_now(const struct core *c, const struct peer *p)
 {
@@ -134,7 +134,7 @@ static void say_ratio(struct core *c, uint16_t ratio)
 	c->ratio_again = false;
 }
 
-/* The row, and with it the drivers: they need not wait for our disk. */
+/* Tells the drivers the ratio of the row: they need not wait for our disk. */
 static void tell_ratio(struct core *c)
 {
 	uint16_t ratio = wanted_ratio(c), told = c->ratio_told ? c->ratio_told : 1;
@@ -176,7 +176,7 @@ void ratio_adopt(struct core *c)
 	todo(c, TODO_SEND | TODO_AGAIN);
 }
 
-/* Rules R3, N2: the coordinator ends it for all, but not when it has promised to follow another. */
+/* The coordinator ends the ratio for all, unless it has promised to follow another (R3, N2). */
 static void end_row(struct core *c)
 {
 	if (c->cluster.ratio <= 1 || !ha_time_reached(c->ratio_until, c->now) || !core_decides(c))
@@ -186,7 +186,7 @@ static void end_row(struct core *c)
 	intent_changed(c);
 }
 
-/* Rule R6: often enough that restarts cannot make it last for ever. */
+/* When the rest of the ratio is written next: restarts must not make it last for ever (R6). */
 static ha_time write_at(const struct core *c)
 {
 	return wanted_ratio(c) > 1 ? ha_time_add(c->ratio_written, LEFT_WRITE_US) : HA_TIME_NEVER;

@@ -15,7 +15,7 @@ struct map {
 		volume[VOLUMES_MAX];
 };
 
-/* But for nodes, votes and links that the cluster has agreed to change (rule J3). */
+/* Nodes, votes, links and takeover are the same; others need the cluster's agreement (J3). */
 static bool same_nodes(const struct core_config *a, const struct core_config *b)
 {
 	if (a->n_nodes != b->n_nodes || a->self != b->self || a->n_links != b->n_links ||
@@ -292,7 +292,7 @@ int core_reconfigure(const struct core *old, const struct core_config *config, s
 	r = regroups ? core_regroups(old, config) : 0;
 	if (r < 0)
 		return r;
-	/* the others have to know of it */
+	/* nothing that runs may be lost, and the others have to know of a change of nodes */
 	if (loses_something(old, config) ||
 	    (regroups && own(old)->installed.epoch && !old->cluster.regroups))
 		return -EBUSY;

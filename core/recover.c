@@ -102,7 +102,7 @@ static unsigned int failover_limit(const struct core *c, const struct core_monit
 	return group == UINT16_MAX ? c->cfg.n_nodes : c->cfg.groups[group].n_nodes;
 }
 
-/* Somebody else would be given it. */
+/* Another node would be given the group. */
 static bool group_could_move(const struct core *c, uint16_t group)
 {
 	return group_active(c, group) && !place_worn_out(c, group) &&

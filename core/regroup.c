@@ -99,7 +99,7 @@ static bool takeover_fits(const struct core_config *a, const struct core_config 
 
 /* ---- whether, and when ---- */
 
-/* Somebody goes by it already, and can never join a view of those who do not. */
+/* Some node goes by `next` already, and can never join a view of those who do not. */
 static bool has_begun(const struct core *c, const struct core_config *next)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
@@ -135,7 +135,7 @@ static bool view_lasts(const struct core *c, const struct core_config *next)
 	return !own(c)->installed.epoch || votes * 2 > total;
 }
 
-/* By the votes of now: all of its members can still accept it. */
+/* A view is being made by the present votes, and all of its members can still accept it. */
 static bool is_view_made(const struct core *c)
 {
 	const struct view *v = &own(c)->accepted;
@@ -155,7 +155,7 @@ static bool may_begin(const struct core *c, const struct core_config *next)
 	return view_lasts(c, next) || has_begun(c, next);
 }
 
-/* Whoever has begun, or has gone on without us, has seen to that. */
+/* The nodes that `next` removes and that need a proof; none if others have begun or gone on. */
 node_mask regroup_removes(const struct core *c, const struct core_config *next)
 {
 	return own(c)->installed.epoch && !has_begun(c, next) ? removed_by(&c->cfg, next) : 0;
@@ -181,7 +181,7 @@ static void begin_peer(struct core *c, uint8_t node)
 	own(c)->answers[node] = (struct answer){.id.node = NODE_NONE};
 }
 
-/* Nothing is heard of it from now on, and nothing that it has said counts. */
+/* `node` was removed: nothing is heard of it from now on, and nothing that it has said counts. */
 static void end_peer(struct core *c, uint8_t node)
 {
 	struct peer *p = &c->peers[node];
@@ -245,7 +245,7 @@ void regroup_carry(const struct core *old, struct core *c)
 	}
 }
 
-/* Rule J6: of the two configurations in question it has the one, and this node the other. */
+/* Rule J6: of the two configurations of a change `node` has the one, and this node the other. */
 static bool knows(const struct core *c, unsigned int node)
 {
 	uint64_t next = c->cluster.config_hash;
@@ -255,7 +255,7 @@ static bool knows(const struct core *c, unsigned int node)
 	       (c->cfg.config_hash == next) != (c->peers[node].head.config_hash == next);
 }
 
-/* By our nodes and votes, or by those of the next step or the last (rule J6). */
+/* `node` goes by our nodes and votes, or by those of the next step or the last (rule J6). */
 bool regroup_counts(const struct core *c, unsigned int node)
 {
 	return !c->peers[node].mismatch || knows(c, node);
@@ -345,8 +345,8 @@ static void forget_removed(struct core *c)
 }
 
 /*
- * Rule J4: all who vote go by it, so nobody is left who could decide by the former one. Rule J9: or
- * run anything by it.
+ * All voters go by the new configuration, so nobody could decide by the former one (J4). For
+ * another takeover all members do, so none runs anything by the former one (J9).
  */
 static bool is_settled(const struct core *c)
 {

@@ -310,7 +310,7 @@ static bool is_contested(const struct core *c, const struct request *r)
 	return false;
 }
 
-/* Rule N4: it takes groups from nodes where they are well, and nobody could have them yet. */
+/* Rule N4: the command takes groups from nodes where they are well, and none can have them yet. */
 static bool has_to_wait(struct core *c, const struct request *r)
 {
 	bool takes =

@@ -50,7 +50,7 @@ uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME
 	return UINT16_MAX;
 }
 
-/* If there is no room, in the place of the oldest one. */
+/* Keeps the row of a volume that is not configured; without room, in the place of the oldest. */
 void restore_put_away(struct core *c, const struct volume_row *row)
 {
 	struct volume_row *at = &c->past[0];

@@ -45,7 +45,7 @@ static bool takes_part(const struct core *c)
 	       !c->stop_service && !c->power_given;
 }
 
-/* Whoever was asked told it to nobody (rule A5). */
+/* Answers to the former agent's questions are lost: the count of rule A5 begins anew. */
 static void drop_questions(struct core *c)
 {
 	c->alone_since = HA_TIME_ZERO;
@@ -130,7 +130,7 @@ int core_resume(struct core *c, const struct core_config *config,
 		lull_end(c);
 	c->n_queue = 0; /* who asked has gone */
 	operate_config_ready(c, &(struct core_event){0});
-	/* both are told again, before anything is sent (rule K9) */
+	/* lease and delegation are told again, before anything is sent (rule K9) */
 	memset(&c->lease_said, 0, sizeof c->lease_said);
 	c->delegate_again = c->resumed = true;
 	todo(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS);

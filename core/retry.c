@@ -9,7 +9,7 @@
 #define RETRY_MOST_US	(300 * USEC_PER_SEC)
 #define RETRY_DOUBLINGS 5
 
-/* After so many further attempts. */
+/* The wait before the next attempt, after `retries` of them. */
 static uint64_t wait_us(unsigned int retries)
 {
 	return retries < RETRY_DOUBLINGS ? RETRY_US << retries : RETRY_MOST_US;

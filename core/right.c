@@ -48,7 +48,7 @@ bool site_lets_place(const struct core *c, uint16_t group)
 	return site_may_start(c, group) && !(c->cfg.groups[group].site && c->site.cold);
 }
 
-/* Nothing of it runs on any member, nor can start; volumes that are copied between sites may. */
+/* Nothing of the group runs on any member, nor can start; volumes copied between sites may. */
 static bool is_clear(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups[group];
@@ -117,7 +117,7 @@ uint16_t site_told(const struct core *c, ha_time now)
 	return left < UINT16_MAX ? (uint16_t)left : UINT16_MAX;
 }
 
-/* For two sites whose clocks differ as much as they may, and what goes on here without an agent. */
+/* The other site's wait: the lease, drift of clocks, and what goes on here without an agent. */
 uint64_t site_wait_us(const struct core *c)
 {
 	uint64_t lease = c->cfg.site_lease_us;

@@ -5,7 +5,7 @@
  */
 #include "core/internal.h"
 
-/* By all that is known it has the newest data of all that the group needs. */
+/* By all that is known `node` has the newest data of all volumes of the group. */
 static bool may_have_data(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
@@ -42,7 +42,7 @@ static uint16_t needed_for(const struct core *c, unsigned int node, node_mask he
 	return UINT16_MAX;
 }
 
-/* Some member has it confirmed off, and not by an order of the cluster: by a person's (X12). */
+/* Some member has `node` confirmed off, and not by an order of the cluster: by a person's (X12). */
 static bool by_person(const struct core *c, unsigned int node, node_mask here)
 {
 	unsigned int n;

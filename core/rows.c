@@ -25,7 +25,7 @@ static uint64_t hash_cluster(uint64_t h, const struct cluster_intent *row)
 	h = hash64_u64(h, (uint64_t)row->fences << 33 | (uint64_t)row->regroups << 32 |
 				  (uint64_t)row->site << 24 | (uint64_t)row->mode << 16 |
 				  row->ratio);
-	if (row->site_term) /* else as it was before there were sites, for nodes of then */
+	if (row->site_term) /* without sites the digest is that of older versions */
 		h = hash64_u64(h, row->site_term);
 	return hash64_u64(hash64_u64(h, row->config_generation), row->config_hash);
 }
@@ -110,7 +110,7 @@ uint64_t actual_digest(const struct core *c, const struct peer *p)
 	return h;
 }
 
-/* Our copy of its actual rows is what it said last. */
+/* Our copy of the actual rows of `node` is what it said last. */
 bool peer_actual_complete(struct core *c, unsigned int node)
 {
 	struct peer *p = &c->peers[node];

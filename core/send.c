@@ -94,7 +94,7 @@ static bool rows_are_apart(const struct core *c, unsigned int n)
 	       c->peers[n].head.intent_digest != own(c)->intent_digest;
 }
 
-/* At once for a new view; else only if it lasts, and then ever more rarely. */
+/* `n` is to be sent all rows: at once in a new view; else while they differ, ever more rarely. */
 static bool is_behind(struct core *c, unsigned int n, bool beat)
 {
 	struct peer *p = &c->peers[n];
@@ -135,7 +135,7 @@ static node_mask who_lacks_rows(struct core *c, bool beat)
 	return lack;
 }
 
-/* Rules D6 and D7 are for these. */
+/* Few nodes, and many beats to a timeout: only then rules D6 and D7 apply. */
 static bool has_many_beats(const struct core *c)
 {
 	return c->cfg.n_nodes <= CROWD && c->cfg.timeout_us >= BEATS_MANY * c->cfg.interval_us;

@@ -44,7 +44,7 @@ void site_changed(struct core *c, const struct cluster_intent *former)
 static void write_role(struct core *c, enum site_role role, uint32_t term)
 {
 	const struct cluster_intent former = c->cluster;
-	bool first = role == SITE_TAKES && is_heard(c); /* else the other one would give it */
+	bool first = role == SITE_TAKES && is_heard(c); /* no site is active yet */
 
 	c->cluster.version = intent_next_version(c);
 	c->cluster.site = (uint8_t)role;
@@ -93,7 +93,7 @@ static void forget(struct core *c)
 
 /* ---- the record ---- */
 
-/* Somebody renews it. */
+/* Somebody else renews the record. */
 static bool is_live(const struct core *c)
 {
 	return c->site.renewed.us && ha_time_since(c->now, c->site.renewed) < site_wait_us(c);
@@ -121,7 +121,7 @@ static bool is_answered(const struct core *c)
 	return c->site.round || ha_time_reached(c->site.sent, c->site.read);
 }
 
-/* Nothing of it runs here, nor can start, the other site has the data, and etcd answers. */
+/* The role can be given away: its groups are stopped, the other site has the data, etcd answers. */
 static bool can_give(const struct core *c)
 {
 	const struct site *s = &c->site;
@@ -130,7 +130,7 @@ static bool can_give(const struct core *c)
 	       core_decides(c) && is_answered(c);
 }
 
-/* The coordinator does; others only if it cannot. */
+/* The coordinator renews the record; others only when half of the site's lease is gone. */
 static bool renews(const struct core *c)
 {
 	return is_coordinator(c) || ha_time_since(site_until(c), c->now) < c->cfg.site_lease_us / 2;
@@ -296,7 +296,7 @@ static void follow(struct core *c)
 		ours == site_is_active(c->cluster.site) || (!record && (ours || c->cfg.site_odd));
 
 	if (record && !reads && is_heard(c) && site_is_active(c->site.word.role) &&
-	    c->site.word.term > c->cluster.site_term) { /* it can only be passive by that */
+	    c->site.word.term > c->cluster.site_term) { /* following is safe: passive */
 		write_role(c, SITE_PASSIVE, c->site.word.term);
 		return;
 	}
@@ -337,7 +337,7 @@ static bool any_stuck(const struct core *c)
 	return false;
 }
 
-/* Rule Z6: until it is given away it can be taken back. */
+/* Rule Z6: until the active role is given away it can be taken back. */
 static void leave(struct core *c)
 {
 	const struct site *s = &c->site;
@@ -360,13 +360,13 @@ static void take(struct core *c)
 
 	if (!c->cfg.site_lease_us && pledge_binds(c))
 		return;
-	if (!c->cfg.site_lease_us) /* a person has said that the other one is not (Z7) */
+	if (!c->cfg.site_lease_us) /* a person has said that the other site is down (Z7) */
 		write_role(c, SITE_ACTIVE, next_term(c));
 	else if (ha_time_before(ha_time_add(s->since, c->cfg.site_lease_us), s->renewed))
 		undo(c, SITE_UNDO_ACTIVE);
 }
 
-/* Rule Z8: it asks another etcd, where it renews its record. */
+/* Rule Z8: the other site asks another etcd, where it renews its record. */
 static bool serves_by_another(const struct core *c)
 {
 	const struct site_word *word = &c->site.word;
@@ -490,7 +490,7 @@ bool site_may_decide(struct core *c)
 	uint64_t old_us = ha_time_since(c->now, s->read);
 
 	if (!c->cfg.site_lease_us || c->cluster.site == SITE_LEAVES || old_us < FRESH_US ||
-	    (!is_answered(c) && old_us > c->cfg.site_lease_us / 2)) /* it is away: refused */
+	    (!is_answered(c) && old_us > c->cfg.site_lease_us / 2)) /* etcd is away: refused */
 		return true;
 	if (is_answered(c))
 		s->next = c->now;
@@ -504,8 +504,8 @@ static bool can_switch(const struct core *c, bool accepted)
 					 (accepted || site_knows(c, c->now)));
 }
 
-/* Rule Z12: it has the role, and its right is over. By the word of the other one it begins again,
- * also if it was restarted since. */
+/* Rule Z12: this site has the role, and its right is over. By the word of the other site it begins
+ * again, also if it was restarted since. */
 static uint8_t go_on(struct core *c, const struct request *r)
 {
 	if (site_holds(c) || site_reads(c, c->now))
@@ -519,7 +519,7 @@ static uint8_t go_on(struct core *c, const struct request *r)
 
 uint8_t site_promote(struct core *c, const struct request *r)
 {
-	/* nobody has it, as far as both know */
+	/* no site is active, as far as both know */
 	bool first = is_heard(c) && c->site.word.role == SITE_PASSIVE &&
 		     c->site.word.term == c->cluster.site_term &&
 		     (c->site.record.ours || !c->site.record.held);
@@ -535,7 +535,7 @@ uint8_t site_promote(struct core *c, const struct request *r)
 	if (!can_switch(c, r->force))
 		return ANSWER_NOT_READY;
 	if (!first && (is_heard(c) || (c->cfg.site_lease_us && is_live(c))))
-		return ANSWER_TARGET_UP; /* it gives the role away in good order */
+		return ANSWER_TARGET_UP; /* the other site is to give the role away */
 	if (!first && !r->force)
 		return ANSWER_TARGET_DOWN;
 	return order_role(c, r, SITE_TAKES);

@@ -42,7 +42,7 @@ static bool fits_in(const struct core *c, unsigned int n)
 	       (core_quorate(c, same) || !(others & own(c)->installed.members));
 }
 
-/* Rule J8: that it holds nothing has to stay true. */
+/* Rule J8: a node that is being removed joins no view, so that it goes on holding nothing. */
 static bool is_being_removed(const struct core *c, unsigned int n)
 {
 	return c->cluster.regroups && c->cluster.config_hash == c->ready_hash &&
@@ -59,8 +59,8 @@ static bool candidate(const struct core *c, unsigned int n)
 }
 
 /*
- * Those that are still not the same after that time; but to keep one is better than to have no
- * quorum.
+ * Leaves out the candidates that still have other objects after objects_until(); but to keep one is
+ * better than to have no quorum.
  */
 static node_mask without_others(const struct core *c, node_mask candidates)
 {
@@ -204,7 +204,7 @@ static bool epoch_is_reserved(struct core *c, uint64_t epoch)
 	return false;
 }
 
-/* Rule V7. One that ended with a lease still names its coordinator: it may have been installed. */
+/* Rule V7. A view that ended with a lease still names its coordinator: it may have stood. */
 static bool is_withdrawn(const struct view *accepted)
 {
 	return accepted->epoch && !accepted->members && accepted->coordinator == NODE_NONE;
@@ -251,7 +251,7 @@ static void accept(struct core *c, const struct view *v)
 		c->doubted = own(c)->accepted;
 	undo_exclusions(c, &c->doubted);
 	if (is_self(c, c->doubted.coordinator))
-		c->doubted.members = 0; /* it was installed */
+		c->doubted.members = 0; /* our own, and not undone above: it was installed */
 	own(c)->promised = v->epoch;
 	own(c)->accepted = *v;
 	epoch_heard(c, v->epoch);
@@ -316,8 +316,8 @@ static ha_time agreed_at(const struct core *c)
 }
 
 /*
- * Rule V2: and each of them has told that all others told it so. A node that has just gone deaf
- * still says whom it heard, but it never answers to what is wanted since.
+ * Rule V2: all of the wanted view want it, and each has told that all others told it so. A node
+ * that has just gone deaf still says whom it heard, but it never answers to what is wanted since.
  */
 bool view_agreed(const struct core *c)
 {
@@ -400,7 +400,7 @@ static ha_time stable_at(const struct core *c)
 	return ha_time_add(alone ? c->listens_since : c->wanted_since, c->cfg.timeout_us);
 }
 
-/* Rule B12: if the other half goes on without this one, it goes on above. */
+/* Rule B12: a half's epoch is on the quorum disk first, so that the other half goes on above it. */
 static bool epoch_is_told(const struct core *c, const struct view *v)
 {
 	return !c->cfg.disk_timeout_us || core_majority(c, v->members) || v->epoch <= c->disk.epoch;
@@ -447,7 +447,7 @@ static void follow(struct core *c)
 	say_view(c, EVENT_VIEW_ACCEPTED, v, own(c)->installed.members);
 }
 
-/* Rule V7: what can no longer become his view binds nobody who has none. */
+/* Rule V7: a node without a view withdraws its acceptance of one that it no longer wants. */
 static void withdraw(struct core *c)
 {
 	if (own(c)->installed.epoch || !own(c)->accepted.members ||

@@ -155,8 +155,8 @@ static bool tell_word(struct core *c, unsigned int v)
 /* ---- what its kernel may do (rules U4, U8, U16) ---- */
 
 /*
- * Rule U8, of a copy that is not connected. DRBD decides which one is overwritten by who was
- * promoted last, and a frozen one goes on without asking when the other is back from a reboot.
+ * Whether this copy may connect to that of `node` (U8). DRBD overwrites by who was promoted last,
+ * and a frozen copy goes on without asking when the other is back from a reboot.
  */
 static bool may_join(const struct core *c, unsigned int v, unsigned int node)
 {
@@ -173,7 +173,7 @@ static bool may_join(const struct core *c, unsigned int v, unsigned int node)
 	       (node_mask_has(row->current, node) && !copies_in_use(c, v));
 }
 
-/* The copy is connected, or may since a while ago, and has not been. */
+/* The copy on `node` is connected, or is allowed to connect and has not dropped out since. */
 static bool is_linked(const struct core *c, unsigned int v, unsigned int node)
 {
 	const struct copy *k = &c->copies[v];
@@ -295,7 +295,7 @@ static ha_time wait_until(const struct core *c, unsigned int v)
 	return ha_time_add(g->goal_since, 2 * c->cfg.timeout_us);
 }
 
-/* Not told by its kernel or the disks that it may be promoted alone, it is tried, and says why. */
+/* So long a start waits for leave to promote alone; then it is tried, and says why it fails. */
 static ha_time ask_until(const struct core *c, unsigned int v)
 {
 	return ha_time_add(c->copies[v].asked,

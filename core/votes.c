@@ -47,7 +47,7 @@ bool core_needs_off(const struct core *c)
 	return c->cfg.takeover == TAKEOVER_FENCE || c->cluster.fences;
 }
 
-/* Rule X8, but for what is configured. */
+/* Fencing could decide between halves (X8), whether or not the configuration asks for that. */
 static bool can_fence_halves(const struct core *c)
 {
 	unsigned int n;

@@ -21,7 +21,7 @@ static node_mask online_on(const struct core *c, uint16_t group)
 		       : 0;
 }
 
-/* Nodes where all that it waits for is online; the first one that is missing to that. */
+/* Nodes where all that the group waits for is online; *ret_missing: the first group that is not. */
 static node_mask ready_on(const struct core *c, uint16_t group, uint16_t *ret_missing)
 {
 	const struct core_group_config *cfg = &c->cfg.groups[group];
@@ -57,7 +57,7 @@ node_mask wait_nodes(const struct core *c, uint16_t group)
 	return ready_on(c, group, &missing);
 }
 
-/* Why it cannot be where those are whom it waits for; NONE: for another reason. */
+/* Why the group cannot be on `nodes`, with those that it waits for; NONE: for another reason. */
 static enum group_block kept_from(const struct core *c, uint16_t group, node_mask nodes)
 {
 	if (place_left_out(c, group, GROUP_BLOCK_UNFIT) & nodes)
@@ -110,7 +110,7 @@ void wait_start(struct core *c, uint16_t group, uint16_t other)
 	uint16_t missing;
 	ha_time until;
 
-	/* it ran, and goes on as soon as the others do; or they do, and it cannot be with them */
+	/* no time limit if it stopped for the others' sake, or they run and it cannot join them */
 	if (!c->cfg.groups[group].start_wait_continue &&
 	    (c->intents[group].cause == CAUSE_TOGETHER || ready_on(c, group, &missing)))
 		return;

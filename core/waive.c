@@ -84,7 +84,7 @@ void waive_step(struct core *c)
 	}
 }
 
-/* A view with them has been accepted: from now on they may know more than we. */
+/* A view with `members` has been accepted: from now on they may know more than we. */
 void waive_end(struct core *c, node_mask members)
 {
 	c->waived &= ~members;
@@ -96,9 +96,9 @@ void waive_forget(struct core *c)
 }
 
 /*
- * Rule X11: to a block of epochs that is this node's alone, so that what the other half writes by a
- * person's word of its own is never taken for what we write; and by the time of the word, so that
- * the half that went on last wins. `seconds` of the calendar: if it is wrong, another half wins.
+ * Rule X11: after a person's word, epochs jump to a block that is this node's alone, so that what
+ * the other half writes by such a word is never taken for ours. The block grows with the time of
+ * the word (`seconds` of the calendar), so the half that went on last wins, if clocks are right.
  */
 static uint64_t own_block(const struct core *c, uint64_t seconds)
 {
