@@ -205,6 +205,8 @@ static void end_step(struct care *v)
 		(void)snprintf(why, sizeof why, "%s", v->child.end.text);
 	v->doing = STEP_NONE;
 	v->copy.busy = false;
+	if (v->gives_way) /* it is due again later */
+		return;
 	if (good)
 		take_success(v, step);
 	else if (step == STEP_ASK)
@@ -282,7 +284,7 @@ static void begin(struct care *v, enum step step)
 	}
 	v->doing = step;
 	v->copy.busy = true;
-	v->link_moved = v->pair_moved = v->pair_changed = false;
+	v->link_moved = v->pair_moved = v->pair_changed = v->gives_way = false;
 	if (step == STEP_UP)
 		v->begins = v->copy.settings.moved;
 	if (step == STEP_ASK)
@@ -340,6 +342,21 @@ static void look_for_left(struct care *v, ha_time now)
 	v->copy.left = v->copy.drbd.promoted && volume_is_left(v->folder, v->copy.settings.id);
 }
 
+/* Writes wait for it, or a takeover. */
+static bool is_urgent(enum step step)
+{
+	return step == STEP_GO_ON || step == STEP_CUT;
+}
+
+/* Rule U9c: LVM looks at all disks of the machine, and any of them may hang. */
+static void make_way(struct care *v)
+{
+	if (v->doing != STEP_LIST || v->gives_way || !is_urgent(allowed(v, plan_next(&v->copy))))
+		return;
+	v->gives_way = true;
+	proc_watch_kill(&v->child);
+}
+
 static void begin_next(struct care *v)
 {
 	ha_time now = clock_boot();
@@ -349,7 +366,7 @@ static void begin_next(struct care *v)
 	step = plan_next(&v->copy);
 	end_pause(&v->retry);
 	end_pause(&v->pair_retry);
-	v->obeys = step != STEP_GO_ON && step != STEP_CUT && ordered(v) != STEP_NONE;
+	v->obeys = !is_urgent(step) && ordered(v) != STEP_NONE;
 	step = v->obeys ? ordered(v) : allowed(v, step);
 	if (step == STEP_NONE)
 		step = next_for_pair(v);
@@ -394,6 +411,7 @@ void care_serve(struct care *v, bool known)
 	if (!known)
 		return;
 	care_report(v);
+	make_way(v);
 	if (v->doing == STEP_NONE)
 		begin_next(v);
 }

@@ -115,6 +115,8 @@ static enum step care_for(const struct copy *c)
 	step = join(c);
 	if (step != STEP_NONE)
 		return step;
+	if (d->promoted && d->frozen) /* leave to go on is near, and LVM takes its time (U9c) */
+		return STEP_NONE;
 	if (is_too_small(c))
 		return STEP_GROW;
 	if (!c->counted)

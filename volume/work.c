@@ -14,10 +14,13 @@
 #define TRY_NS	  20000000L
 #define ARGUMENTS 30
 
-/* LVM reads every disk that it finds: one of ours whose writes wait would hold it up. */
-#define LVM_CONFIG                                                                                \
-	"devices{filter=[\"r|^/dev/drbd|\",\"r|^/dev/mapper/holdfast-|\",\"r|^/dev/holdfast/|\"," \
-	"\"a|.*|\"]} report{time_format=\"%s\"}"
+/*
+ * LVM reads every disk that it finds: one of ours whose writes wait would hold it up (rule U9c).
+ * No "a|.*|" at the end: one name that is accepted, as /dev/block/147:7, outweighs all others.
+ */
+#define LVM_CONFIG                                                         \
+	"devices{filter=[\"r|^/dev/drbd|\",\"r|^/dev/mapper/holdfast-|\"," \
+	"\"r|^/dev/holdfast/|\"]} report{time_format=\"%s\"}"
 
 bool work_fail(struct work *w, const char *format, ...)
 {
@@ -61,6 +64,14 @@ static bool is_lvm(const char *program)
 	return strncmp(program, "lv", 2) == 0 || strncmp(program, "vg", 2) == 0;
 }
 
+/* What hangs in the kernel keeps the volume's lock, unless it can change nothing (rule U9c). */
+static int lock_for(const struct work *w, const char *program)
+{
+	bool looks = strcmp(program, "lvs") == 0 || strcmp(program, "vgs") == 0;
+
+	return w->lock > 0 && !looks ? w->lock : 0;
+}
+
 /* drbd-utils 9 begin this one for each command to a module 8.4, which takes as long again. */
 static const char *find_program(const char *name)
 {
@@ -87,7 +98,7 @@ int work_run(struct work *w, uint64_t limit_us, const char *const argv[])
 					     /* every user can read the arguments of programs */
 					     .here = has_secret(argv) ? netlink_run : NULL,
 					     .name = "drbd",
-					     .input = w->lock > 0 ? w->lock : 0,
+					     .input = lock_for(w, argv[0]),
 					     .limit_us = limit_us};
 	struct proc_output output = {.data = w->said, .size = sizeof w->said - 1};
 	int r;

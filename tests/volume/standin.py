@@ -8,6 +8,7 @@ copied to the other node at the moments that matter, so a write counts as replic
 import contextlib
 import glob
 import os
+import re
 import shutil
 import socket
 import struct
@@ -24,6 +25,17 @@ TOOLS = ['drbdsetup', 'drbdsetup-84', 'drbdmeta', 'dmsetup', 'dd', 'lvs', 'lvcre
 EXTENT = 4 << 20
 
 
+def reads_frozen(node, argv):
+    """LVM reads a device unless a name of it is rejected and none is accepted; for each name the first pattern that fits counts."""
+    patterns = re.findall(r'"([ar])\|(.*?)\|"', argv[argv.index('--config') + 1])
+    for r in node.resources.values():
+        verdicts = {next((verdict for verdict, pattern in patterns if re.search(pattern, name)), None)
+                    for name in (f'/dev/drbd{r.minor}', f'/dev/block/147:{r.minor}')}
+        if r.frozen and ('a' in verdicts or 'r' not in verdicts):
+            return True
+    return False
+
+
 class Node:
     def __init__(self, kernel, name, netns=None):
         self.kernel, self.name, self.netns = kernel, name, netns
@@ -33,6 +45,7 @@ class Node:
         self.pools, self.pool_percent = {'pool'}, 12.5  # used
         self.free = 512 << 20  # of the volume group
         self.count, self.trouble = 0, None  # commands until now; (how, which of them)
+        self.disk_hangs = False  # one that has nothing to do with volumes
         self.log = []
         os.makedirs(f'{self.folder}/mapper')
         os.makedirs(f'{self.folder}/holdfast')
@@ -215,7 +228,7 @@ class Standin:
         node.count += 1
         node.log.append((tool, *argv))
         how = node.trouble[0] if node.trouble and node.trouble[1] == node.count else ''
-        if how == 'hang':
+        if how == 'hang' or tool in ('lvs', 'vgs') and (node.disk_hangs or reads_frozen(node, argv)):
             time.sleep(1000)
         if how == 'fail':
             return 20, f'{tool}: it was told to fail'
