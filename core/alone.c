@@ -11,12 +11,6 @@ static const struct peer *other_node(const struct core *c)
 	return &c->peers[core_other(c)];
 }
 
-/* This node has the higher number of the two; numbers of removed nodes may lie between them. */
-static bool is_second(const struct core *c)
-{
-	return c->self > core_other(c);
-}
-
 /* A person has confirmed that the other node is off, and it was not heard since (X11). */
 static bool is_confirmed_off(const struct core *c)
 {
@@ -93,7 +87,7 @@ bool alone_is_overtaken(const struct core *c, const struct view *v)
 /* Rule A4: one node takes even epochs and the other odd ones, so no two views have the same. */
 uint64_t alone_epoch(const struct core *c, uint64_t epoch)
 {
-	return c->cfg.arbiter && epoch % 2 != is_second(c) ? epoch + 1 : epoch;
+	return c->cfg.arbiter && epoch % 2 != core_is_second(c) ? epoch + 1 : epoch;
 }
 
 /*
@@ -177,7 +171,7 @@ static bool runs_elsewhere(const struct core *c, uint16_t group)
 /* Both run the group, and this node lets go: it is the second, or the other does not hear it. */
 static bool gives_way(const struct core *c, uint16_t group)
 {
-	return (alone_in_view(c) && c->groups[group].ask.answered && is_second(c)) ||
+	return (alone_in_view(c) && c->groups[group].ask.answered && core_is_second(c)) ||
 	       (runs_elsewhere(c, group) && is_unheard(c));
 }
 

@@ -149,7 +149,7 @@ void ask_step(struct core *c)
 static void say_answered(struct core *c, uint16_t group, const char *text)
 {
 	struct question *q = &c->groups[group].ask;
-	uint64_t what = !runs_here(c, group) ? 0 : c->self == 0 ? 1 : 2;
+	uint64_t what = !runs_here(c, group) ? 0 : core_is_second(c) ? 2 : 1;
 
 	memset(q->by, 0, sizeof q->by);
 	if (text)
@@ -191,7 +191,7 @@ void ask_answered(struct core *c, const struct core_event *event)
 	struct question *q = &c->groups[group].ask;
 	q->operation = 0;
 	/* of two that claim at once the first in rank goes on (rule A6) */
-	if (result == ASKED_CLAIMED && c->self == 0)
+	if (result == ASKED_CLAIMED && !core_is_second(c))
 		result = ASKED_NOBODY;
 	/* answers may have been missed while this agent did not run, or was not alone */
 	if (!may_ask(c) || ha_time_before(q->sent, c->alone_since) ||

@@ -66,7 +66,7 @@ bool half_goes_first(const struct core *c, node_mask half)
 		if (row->wanted == WANTED_ONLINE && row->owner < c->cfg.n_nodes)
 			more += node_mask_has(half, row->owner) ? 1 : -1;
 	}
-	return more > 0 || (more == 0 && node_mask_has(half, 0));
+	return more > 0 || (more == 0 && node_mask_has(half, node_mask_first(c->all)));
 }
 
 /* ---- who is late ---- */

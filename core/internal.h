@@ -566,6 +566,12 @@ static inline uint8_t core_other(const struct core *c)
 	return (uint8_t)node_mask_first(c->all & ~node_bit(c->self));
 }
 
+/* Of two nodes this one has the higher number. The other one need not have 0 (rule J8). */
+static inline bool core_is_second(const struct core *c)
+{
+	return c->self > core_other(c);
+}
+
 static inline bool is_coordinator(const struct core *c)
 {
 	return own(c)->installed.epoch && own(c)->installed.coordinator == c->self;

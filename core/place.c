@@ -644,6 +644,8 @@ void place_step(struct core *c)
 	if (!is_coordinator(c) || !core_settled(c, c->self) ||
 	    alone_is_overtaken(c, &own(c)->installed)) {
 		c->reaffirmed = c->reaffirmed && is_coordinator(c);
+		/* under another coordinator the start of the cluster is over (G8) */
+		c->cold = c->cold && (is_coordinator(c) || !own(c)->installed.epoch);
 		forget_ways(c);
 		return;
 	}

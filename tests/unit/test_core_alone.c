@@ -475,7 +475,68 @@ TEST(row_of_the_other)
 	}
 }
 
-/* A1 */
+/* Its first life, with what `config` says now. */
+static void begin_anew(struct node *n)
+{
+	(void)core_free(n->core);
+	assert_int_equal(core_new(&n->config, NULL, NULL, n->now, &n->core), 0);
+	tick(n);
+}
+
+/* A6, A8, J8: the first in rank need not have the number 0. */
+TEST(rank_after_a_removal)
+{
+	for (uint8_t i = 1; i < 3; i++) {
+		struct node *n = node_new(0);
+		struct core_config *c = &n->config;
+
+		c->n_nodes = 3;
+		c->self = i;
+		c->nodes[2] = c->nodes[0];
+		c->nodes[0] = (struct core_node_config){.removed = true};
+		c->groups[0].nodes[0] = 2;
+		begin_anew(n);
+		n->claimed = ASKED_CLAIMED;
+		run(n, 3 * STARTUP);
+		assert_int_equal(n->runs, i == 1);
+		n->claimed = ASKED_NOBODY;
+		run(n, 3 * STARTUP);
+		n->result = ASKED_ANSWERED;
+		run(n, TIMEOUT + 2 * INTERVAL);
+		assert_int_equal(n->runs, i == 1);
+		assert_int_equal(n->last[EVENT_ADDRESS_ANSWERED].arg[0], i);
+		node_free(n);
+	}
+}
+
+/* G8: that a node has once started alone makes no later failover a start of the whole cluster. */
+TEST(manual_failover)
+{
+	struct node *a = node_new(0), *b = node_new(1);
+	struct core_event move = {.type = CORE_EVENT_REQUEST};
+	struct core_group_info info;
+
+	a->config.groups[0].failover_manual = b->config.groups[0].failover_manual = true;
+	begin_anew(b);
+	run(b, 2 * STARTUP);
+	a->now = a->next_question = b->now;
+	begin_anew(a);
+	a->other = b;
+	b->other = a;
+	run_both(a, b, 2 * STARTUP);
+	move.request.kind = REQUEST_GROUP_MOVE;
+	step(a, &move);
+	run_both(a, b, 2 * STARTUP);
+	assert_true(a->runs && !b->runs);
+	b->other = NULL;
+	run(b, 5 * STARTUP);
+	assert_false(b->runs);
+	core_group_info(b->core, 0, b->now, &info);
+	assert_int_equal(info.blocked, GROUP_BLOCK_MANUAL);
+	node_free(a);
+	node_free(b);
+}
+
 /* As if it had lost its power, and has it again. */
 static void begin_later_life(struct node *n)
 {
@@ -524,6 +585,7 @@ TEST(said_to_be_off)
 	}
 }
 
+/* A1 */
 TEST(config)
 {
 	struct node *n = node_new(0);
