@@ -28,7 +28,7 @@ void tests_add(const struct CMUnitTest *test, unsigned int line);
 
 /*
  * Runs all tests between `setup` and `teardown` (NULL: none), and says how many failed. For a
- * program with a main() of its own. The others have one that takes a pattern: `test_core '*lease*'`.
+ * program with a main() of its own. The others have one that takes a pattern: `test_core '*bad*'`.
  */
 int tests_run(CMFixtureFunction setup, CMFixtureFunction teardown);
 

@@ -4,9 +4,10 @@
  * each other, at each moment of it: it ends in a volume that can be used. What DRBD and the program
  * beside the agent do until then is a few lines here.
  */
-#include "tests/unit/core_groups.h"
+#include "tests/stories/look.h"
 
 #define MS	1000ULL
+#define SECOND	(1000 * MS)
 #define BOTH	3
 #define STEP_US MS
 
@@ -35,13 +36,7 @@ static bool lives(const struct world *w, uint8_t i)
 
 static void apply(struct world *w, uint8_t i)
 {
-	struct core_config mine = made.after;
-	struct core *c;
-
-	mine.self = i;
-	assert_int_equal(core_reconfigure(w->core[i], &mine, &c), 0);
-	core_free(w->core[i]);
-	w->core[i] = c;
+	reconfigure(w, i);
 	made.applied[i] = true;
 	if (i < 2)
 		made.begun[i] = w->now;
@@ -194,13 +189,10 @@ static struct world *make(enum kind kind, const struct pace *pace)
 
 static bool is_ready(const struct world *w)
 {
-	struct core_volume_info info;
-
 	for (uint8_t i = 0; i < w->n; i++)
 		if (!lives(w, i) || w->frozen[i])
 			return false;
-	core_volume_info(w->core[0], 0, &info);
-	return info.complete == BOTH && owner(w) >= 0;
+	return volume_at(w, 0, 0).complete == BOTH && owner(w) >= 0;
 }
 
 /* ---- what happens meanwhile ---- */
@@ -254,18 +246,15 @@ struct trouble {
 
 static void show(const struct world *w, const struct trouble *t, size_t n)
 {
-	struct core_volume_info info;
-	struct core_group_info group;
+	struct core_volume_info info = volume_at(w, 0, 0);
 
 	for (size_t i = 0; i < n; i++)
 		print_message("%s n%u at %llu ms for %llu ms; ", faults[t[i].fault], t[i].node,
 			      (unsigned long long)(t[i].at_us / MS),
 			      (unsigned long long)(t[i].us / MS));
-	core_volume_info(w->core[0], 0, &info);
-	core_group_info(w->core[0], 0, w->now, &group);
 	print_message("%u nodes: owner %d, current %x, complete %x, blocked %d\n", w->n, owner(w),
 		      (unsigned int)info.intent.current, (unsigned int)info.complete,
-		      group.blocked);
+		      group_at(w, 0, 0).blocked);
 	print_message("doubt %d %u %u, whole %d %d\n", info.doubt, info.on[0].doubt,
 		      info.on[1].doubt, made.whole[0], made.whole[1]);
 }

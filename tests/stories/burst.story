@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Nothing fails, but the network carries nothing for a moment (`detection_time` 250 ms).
+use kernels
+
+define three nodes that beat each $interval
+	cluster of 3
+	configure interval_us=$interval timeout_us=250ms lease_us=300ms lease_margin_us=15ms
+	boot with kernels and a stall timeout of 5s
+	for n in n1 n2: wait 17ms; boot $n # nobody starts with another one
+	settle; forget events
+
+condition $n is among $set: ($set & {$n})
+
+# Nothing is heard of them, and they hear nothing.
+define a burst hits $set
+	for n in all: if $n is among $set: isolate $n
+	wait 175ms; mend all
+
+# The first one begins in each of 17 moments of a beat.
+define bursts at $lost do no harm while $still stand still
+	let phase = 0
+	while phase < 17
+		three nodes that beat each 50ms; wait (phase * 50ms / 17)
+		for n in all: if $n is among $still: freeze $n
+		for time in 1..3: a burst hits $lost; during 150ms n0 holds the group
+		for n in all: if $n is among $still: thaw $n
+		during 1s n0 holds the group; no event NODE_SILENT VIEW_ACCEPTED LEASE_EXPIRED
+		let phase = (phase + 1)
+
+story bursts of loss lead to no failover
+	for lost in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2} {n0,n1,n2}
+		bursts at $lost do no harm while {} stand still
+
+# Their kernels have to be asked again soon, or their leases run out (K6).
+story bursts of loss lead to no failover while agents stand still
+	for lost in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2} {n0,n1,n2}
+		for still in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2}
+			bursts at $lost do no harm while $still stand still
+
+# n1 stands still twice, each time for less than `stall_timeout`. In between the owner does.
+story two stalls are not added up
+	three nodes that beat each 50ms
+	freeze n1; during 3s n0 holds the group
+	freeze n0; during 700ms n0 holds the group
+	thaw n1; during 1s n0 holds the group
+	freeze n1; during 500ms n0 holds the group
+	thaw n0; during 3s n0 holds the group
+	thaw n1; during 1s n0 holds the group
+	no event NODE_SILENT VIEW_ACCEPTED
+
+# One wake-up does for both, and the rate stays.
+story members beat right after the coordinator
+	three nodes that beat each 50ms; clear sent
+	for beat in 1..100
+		wait for a beat of n0 in steps of 50us; wait (2 * DELAY_US)
+		sent[n1] = sent[n0]; sent[n2] = sent[n0]
+	sent[n0] = 100
+	# without it each one goes on by itself
+	freeze n0; wait 500ms; clear sent
+	wait 5s; sent[n1] between 85 110
+
+# Heartbeats take half of what the line carries, and for a moment it stands still.
+story a queue on the line drains (D9)
+	for interval,shortest in 25ms,40ms 50ms,80ms: for halt in $shortest..1s/80ms
+		three nodes that beat each $interval
+		set datagram_us=1250us; during 1s n0 holds the group
+		set line_free.us=(now.us + $halt); wait 10s; line_free.us <= (now.us + 50ms)
+		forget events; wait 1s; no event LEASE_EXPIRED KERNEL_DOWN
+		each n in all: $n is leased
+
+# Each beat asks the kernels, so that the loss of a few does no harm.
+story a long line is not taken for a queue
+	three nodes that beat each 25ms; set line_us=110ms; wait 30s; forget events
+	for phase in 1..17
+		set kernels().lose_probes[n0][n1]=yes; wait 75ms
+		set kernels().lose_probes[n0][n1]=no; wait 507ms
+	no event KERNEL_DOWN

@@ -1,0 +1,126 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# The first things to know of a cluster: it starts, loses nodes, takes commands, and meets failures.
+
+define it comes up: within 500ms g0 on n0; wait 100ms
+define started: cluster of 3; it comes up
+
+# ---- the start ----
+
+story nodes that start together form one view and start the group, and nothing happens any more
+	cluster of 3; within 500ms g0 on n0; wait 10ms
+	for n in all: $n.view.members = {n0,n1,n2}; $n.view.coordinator = n0
+	wait 2s; starts = 2; g0 on n0
+
+# Ten intervals to a timeout, as installed.
+define many nodes start: cluster of 9; configure timeout_us=100ms lease_us=120ms; boot all
+condition n0 has a view: n0.view.members != {}
+
+story when all of many are there nobody else can come, so they do not wait (V3)
+	many nodes start; within 50ms n0 has a view; n0.view.members = all_nodes()
+
+story if one of many is missing they wait, since it may be about to come (V3)
+	many nodes start; isolate n8; not within 100ms n0 has a view
+	within 100ms n0 has a view; n0.view.members = {n0,n1,n2,n3,n4,n5,n6,n7}
+
+story who comes to a cluster that runs is no trouble
+	cluster of 3; within 500ms g0 on n0
+	power off n2; wait 5s; boot n2; wait 5s; no event NODE_ISOLATED
+
+story the group runs again after an agent died and came back at once, while what it ran went on
+	cluster of 3; within 500ms g0 on n0; boot n0; wait 1s; not g0 nowhere
+
+# ---- nodes are lost ----
+
+story the group of a node that is cut off moves when the lease can have run out, and soon after
+	started; wait 100ms; isolate n0; let then = now.us
+	within 200ms g0 on n1; (now.us - then) between 30ms 50ms
+	wait 200ms; not n0 runs r0 # the loser let go by itself
+	reconnect n0; wait 1s; g0 on n1 # no failback
+
+story an owner that was frozen for longer than its lease gives up with its first step
+	started; freeze n0; within 200ms g0 on n1; wait 5s
+	thaw n0; wait 1s; not n0 runs r0; g0 on n1; event LEASE_EXPIRED once
+
+story a minority stops what it runs
+	started; kill n1 n2; wait 500ms; g0 nowhere; n0 runs none of r0 r1
+	boot n2; within 3s g0 on n0
+
+story a witness breaks the tie, but never hosts
+	cluster of 3 with 1 witness; it comes up
+	kill n0; within 500ms g0 on n1
+	kill n1; wait 500ms; not n2 runs r0
+
+story when a node leaves there is no lease to wait for
+	started; n0 leaves; let then = now.us
+	within 500ms g0 on n1; (now.us - then) < 30ms
+	wait 200ms; n0 is down
+
+story a cut in one direction changes the view once, and the lower ids stay (V1)
+	started; let before = seen[EVENT_VIEW_PROPOSED]
+	cut n1 to n2; wait 3s # n0 hears both
+	(seen[EVENT_VIEW_PROPOSED] - before) between 1 2; g0 on n0; event NODE_ISOLATED
+
+story a node that comes and goes is kept out, until a command
+	cluster of 3; within 500ms g0 on n0
+	for time in 1..3: isolate n2; wait 200ms; reconnect n2; wait 500ms
+	n0.n2.state = PEER_QUARANTINED
+	n0 orders NODE_START for n2; n0.n2.state = PEER_MEMBER
+
+# ---- commands ----
+
+story a group is moved, stopped and started by commands at any node
+	started; n2 enters GROUP_MOVE of g0; within 500ms g0 on n1; wait 100ms; answer ACCEPTED
+	n2 enters GROUP_MOVE of g0 to n1; wait 100ms; answer NOTHING_TO_DO
+	n1 enters GROUP_STOP of g0; wait 200ms; answer ACCEPTED; g0 nowhere
+	# accepted: not forgotten when everybody is restarted
+	kill all; wait 1ms; boot all; wait 3s; g0 nowhere
+	n0 enters GROUP_START of g0; within 500ms g0 on n0
+
+story a node that is stopped leaves in good order, and is started into its next life
+	started; n1 enters NODE_STOP for n0; within 500ms g0 on n1; wait 200ms
+	n1.n0.state = PEER_LEFT; n1.n0.proof = PROOF_LEFT; no event NODE_SILENT
+	let life = n1.n0.incarnation
+	n1 orders NODE_START for n0; n1.n0.state = PEER_MEMBER; n1.n0.incarnation = (life + 1)
+
+story a command needs the disks, but a failover does not
+	started; set disk_fails[n1]=yes
+	n2 enters GROUP_STOP of g0; wait 1500ms; answer STORE_FAILED
+	not g0 on n0 # it was on its way when the failure showed
+	# now that it is known, a command that cannot be accepted changes nothing
+	n2 enters GROUP_START of g0; answer NONE; not within 500ms g0 on n0; answer STORE_FAILED
+	set disk_fails[n1]=no; wait 3s; event STORE_RECOVERED
+	n2 enters GROUP_START of g0; within 1s g0 on n0; wait 100ms
+	# within the reserve
+	set disk_fails[n1]=yes disk_fails[n2]=yes; kill n0; within 200ms g0 on n1
+
+# ---- resources fail ----
+
+define g0 has failed to start on n0: cluster of 3; set fail_start[n0]=yes; within 1s g0 on n1
+
+story a group that does not start moves on, but does not wander for ever
+	g0 has failed to start on n0; set fail_start[n1]=yes fail_start[n2]=yes; wait 100ms
+	n0 orders GROUP_MOVE of g0 to n2
+	g0 nowhere; n0.g0.failed; n0.g0.failed_on = {n0,n1,n2}; starts < 10
+	set fail_start[n2]=no; n0 orders GROUP_START of g0; g0 on n2
+
+story a failure is forgotten when the group has been online elsewhere for a minute
+	g0 has failed to start on n0; wait 1s; n0.g0.failed_on = {n0}
+	set fail_start[n0]=no; wait 65s; n0.g0.failed_on = {}
+	g0 on n1; starts = 3 # and it stays where it is
+
+story a resource that is lost makes its group fail over
+	started; n0 gets RESOURCE_LOST resource=r0 text="gone"; within 500ms g0 on n1
+
+story a node that joins again gets another chance
+	# its link went down: the address is lost, and so is the node
+	started; n0 gets RESOURCE_LOST resource=r0; isolate n0; within 500ms g0 on n1
+	reconnect n0; wait 1s; isolate n1; within 500ms g0 on n0
+
+story a stop that fails holds the group back, until it is tried again and succeeds
+	started; set fail_stop[n0]=yes
+	n0 enters GROUP_MOVE of g0 to n1; wait 1s; n1 runs none of r0 r1
+	set fail_stop[n0]=no; within 2min g0 on n1 # that is done from time to time,
+	wait 100ms; set fail_stop[n1]=yes
+	n0 enters GROUP_MOVE of g0 to n0; not within 1s g0 on n0
+	set fail_stop[n1]=no # and at once for a new command
+	n0 enters GROUP_MOVE of g0 to n0; within 1s g0 on n0

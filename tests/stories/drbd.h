@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_DRBD_H
+#define HF_TEST_STORY_DRBD_H
+
+/* One volume with copies on n0 and n1, in a few lines. The simulator has DRBD as it is. */
+#include "tests/unit/core_world.h"
+
+/* What it has of the volume, beside what the world says: r0 runs, the node lives. */
+static struct {
+	bool cut;	       /* the network between the copies */
+	bool whole[2], old[2]; /* by its metadata; it says that it is old */
+	uint8_t making;	       /* not 0: it has got so far */
+	bool alone[2], ahead[2];
+	bool left[2]; /* promoted, though it was stopped: that could not be done */
+	bool serves;  /* this site has it in use, not another one */
+	struct copy_report said[2];
+} DRBD;
+
+static inline bool drbd_is_connected(const struct world *w)
+{
+	return !DRBD.cut && !w->dead[0] && !w->dead[1] && w->leave[0].link && w->leave[1].link &&
+	       (DRBD.whole[0] || DRBD.whole[1]);
+}
+
+static inline struct copy_report drbd_report(const struct world *w, uint8_t i)
+{
+	bool link = drbd_is_connected(w), promoted = w->running[i][0] || DRBD.left[i];
+	node_mask other = node_bit(1U - i);
+
+	return (struct copy_report){
+		.copy = DRBD.making	? DRBD.making
+			: DRBD.whole[i] ? COPY_WHOLE
+			: DRBD.old[i]	? COPY_OLD
+					: COPY_PARTIAL,
+		.ahead = DRBD.ahead[i],
+		.serves = DRBD.serves,
+		.frozen = promoted && !link && !DRBD.alone[i],
+		.change = DRBD.said[i].change,
+		.leave = w->leave[i].number,
+		.connected = link ? other : 0,
+		.in_sync = link ? other : 0,
+		.promoted = (promoted ? node_bit(i) : 0) |
+			    (link && (w->running[1 - i][0] || DRBD.left[1 - i]) ? other : 0),
+		.wall_s = 1000 + w->now.us / USEC_PER_SEC,
+	};
+}
+
+static inline void drbd_tell(struct world *w, uint8_t i)
+{
+	step(w, i, &(struct core_event){.type = CORE_EVENT_VOLUME, .volume = DRBD.said[i]});
+}
+
+/* One change of what its kernel has, by what it may do. */
+static inline void drbd_work(struct world *w, uint8_t i)
+{
+	struct copy_report now;
+
+	if (w->dead[i]) {
+		DRBD.alone[i] = false;
+		memset(&w->leave[i], 0, sizeof w->leave[i]);
+		memset(&DRBD.said[i], 0, sizeof DRBD.said[i]);
+		return;
+	}
+	if (drbd_is_connected(w)) { /* the one that went on alone is copied at once */
+		DRBD.whole[0] = DRBD.whole[1] = true;
+		DRBD.alone[0] = DRBD.alone[1] = DRBD.ahead[0] = DRBD.ahead[1] = false;
+	} else if (w->running[i][0] &&
+		   ((w->leave[i].go_on && w->leave[i].change == DRBD.said[i].change) ||
+		    (w->alone[i] && !DRBD.said[i].promoted))) {
+		DRBD.alone[i] = DRBD.ahead[i] = true;
+	}
+	now = drbd_report(w, i);
+	if (memcmp(&now, &DRBD.said[i], offsetof(struct copy_report, wall_s)) == 0 && now.change)
+		return;
+	now.leave = DRBD.said[i].leave; /* what is new besides? */
+	now.change += !now.change ||
+		      memcmp(&now, &DRBD.said[i], offsetof(struct copy_report, wall_s)) != 0;
+	now.leave = w->leave[i].number;
+	DRBD.said[i] = now;
+	if (!w->frozen[i])
+		drbd_tell(w, i);
+}
+
+static inline void drbd_run(struct world *w, uint64_t us)
+{
+	for (uint64_t at = 0; at < us; at += 500) {
+		run_until(w, 500, NULL);
+		drbd_work(w, 0);
+		drbd_work(w, 1);
+	}
+}
+
+/* Of the vectors that are on their way. */
+static inline void lose_rows_of_volumes(struct world *w, uint8_t from)
+{
+	for (unsigned int k = 0; k < w->n_queue; k++)
+		if (w->queue[k]->from == from)
+			w->queue[k]->vector.n_volumes = 0;
+}
+
+#endif

@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Where groups go when their node or they themselves fail (rules G8 to G11, G20).
+use groups
+
+define started with $settings...: two groups on 3 nodes; give g0 $settings; start all
+
+# ---- G8 ----
+
+story a group that fails over by hand waits for a command when its node is lost
+	started with failover_manual=yes; g0 is online on n0; g1 is online on n0
+	power off n0; wait 1s; g1 is online on n1
+	g0 is not online; g0 is blocked by MANUAL; event GROUP_BLOCKED once
+	boot n0; wait 1s; g0 is blocked by MANUAL # also when its old node is back
+	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0 is blocked by NONE
+	order NODE_STOP for n0; g0 is online on n1 # leaving in good order is no failure
+
+story after a failure of its own it waits, too, but a restart of the whole cluster places it
+	started with failover_manual=yes
+	r1 is lost on n0; wait 1s; g0 is not online; g0 is blocked by MANUAL
+	power off all; wait 1s; start all; wait 1s; g0 is online on n0
+
+# ---- G9 ----
+
+story a group that asks for it goes back to its first node
+	started with failback=yes; power off n0; wait 1s; g0 is online on n1
+	boot n0; wait 1s; g0 is online on n0; g0.intent.cause = CAUSE_FAILBACK
+	g1 is online on n1 # has not asked for it
+	# where a command has put it, it stays
+	order GROUP_MOVE of g0 to n2 -> ACCEPTED; wait 1s; g0 is online on n2
+	power off n2; wait 1s; g0 is online on n0
+
+story a failback keeps away from a failure
+	two groups on 3 nodes; give g0 failback=yes failover_limit=2 failover_window_us=10s
+	configure failure_expiry_us=6s; set broken[n0]={r1}
+	start all; g0 is online on n1; let before = starts
+	wait 2s; g0 is online on n1; starts = before # it does not bounce
+	wait 5s; g0.failed_on = {}; starts = before # the mark is gone, but not yet the failover
+	wait 4s; g0 is online on n1; starts = (before + 4) # both are forgotten: it is tried once
+	wait 30s; g0 is online on n1 # and that does not wear out the limit
+
+story what is online is not taken away while an absent node lacks its proof: it could not be given
+	two groups on 4 nodes; configure takeover=TAKEOVER_FENCE
+	give g0 failback=yes; give n1 votes=3; start all
+	order NODE_STOP for n0; g0 is online on n1
+	power off n3; wait 1s; g0 is online on n1
+	order NODE_START for n0; wait 3s; answer ACCEPTED; g0 is online on n1
+	n0 gets FENCED node=n3 incarnation=n3.incarnation; wait 1s; g0 is online on n0
+
+# ---- G10 ----
+
+story a group that has failed over as often as it may waits, or is started by a command
+	started with failover_limit=1 failover_window_us=3s
+	r1 is lost on n0; wait 1s; g0 is online on n1; g0.intent.failovers = 1
+	r1 is lost on n1; wait 1s; g0 is not online; g0 is blocked by LIMIT
+	event GROUP_FAILOVER_LIMIT once; event GROUP_RETRY_WAIT once; g0.retry_us between 8s 10s
+	wait 7s; g0 is blocked by LIMIT
+	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; g0.intent.failovers = 0
+
+story a failover counts only within its window, and only if it is the fault of the group
+	started with failover_limit=1 failover_window_us=10s
+	r1 is lost on n0; wait 12s; g0 is online on n1; g0.intent.failovers = 0
+	power off n1; wait 1s; g0 is online on n2; g0.intent.failovers = 0
+
+# ---- G20 ----
+
+define nothing is tried until shortly before the time
+	let before = seen[EVENT_RESOURCE_START_FAILED]
+	wait (g0.retry_us - 500ms); event RESOURCE_START_FAILED before times
+
+story what starts nowhere is tried again by itself, ever more slowly, until the cause is gone
+	two groups on 3 nodes; for n in all: set broken[$n]={r1}
+	start all; wait 1s; g0.failed; event GROUP_RETRY_WAIT once
+	nothing is tried until shortly before the time
+	wait 2s # a round through all nodes
+	(seen[EVENT_RESOURCE_START_FAILED] - before) between 3 4
+	last GROUP_RETRY_WAIT has arg[0] 20s
+	nothing is tried until shortly before the time
+	clear broken; wait 3s; g0.state = GROUP_ONLINE; not g0.failed; g0.retry_us = 0
+
+define a bad second passes
+	if g0.state = GROUP_ONLINE: let there = g0.current; r1 is lost on there
+	wait 1s
+define a bad minute passes
+	let before = starts; let seconds = 0
+	while seconds < 60: a bad second passes; let seconds = (seconds + 1)
+	let its_starts = (starts - before)
+
+story what ends a second after each start neither races through all nodes nor is given up
+	two groups on 3 nodes; start all
+	a bad minute passes; its_starts between 6 60; let at_first = its_starts
+	for minute in 2..4: a bad minute passes
+	its_starts < (at_first / 2)
+	wait 300s; g0.state = GROUP_ONLINE # well again: it counts from the start
+	for second in 1..10: if g0.retry_us = 0: a bad second passes
+	last GROUP_RETRY_WAIT has arg[0] 10s
+
+# ---- G11 ----
+
+define they exclude each other with $absolute
+	configure n_exclusions=1 exclusions[0].groups[0]={g0,g1} exclusions[0].$absolute
+
+story groups that exclude each other absolutely are never on one node
+	two groups on 3 nodes with 1 witness; they exclude each other with absolute=yes
+	start all; g0 is online on n0; g1 is online on n1
+	order GROUP_MOVE of g1 to n0 -> EXCLUDED; order GROUP_MOVE of g1 -> NO_TARGET
+	power off n1; wait 1s; g0 is online on n0
+	g1 is not online; g1 is blocked by EXCLUDED; event GROUP_BLOCKED once
+	order GROUP_STOP of g0; g1 is online on n0 # the place is free
+	order GROUP_START of g0 -> ACCEPTED; g0 is not online; g0 is blocked by EXCLUDED
+	boot n1; wait 1s; g0 is online on n1; g1 is online on n0
+
+story a group that does not stop may be running still, and keeps the other one away
+	two groups on 3 nodes; they exclude each other with absolute=yes; start all
+	set stuck[n0]={r0}; order GROUP_STOP of g0; g0.state = GROUP_STOP_FAILED
+	order GROUP_MOVE of g1 to n0 -> EXCLUDED
+	power off n1; wait 1s; g1 is online on n2
+
+story with a normal exclusion they run together rather than not at all
+	two groups on 3 nodes with 1 witness; they exclude each other with absolute=no
+	start all; g0 is online on n0; g1 is online on n1
+	power off n1; wait 1s; g0 is online on n0; g1 is online on n0

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_LULL_H
+#define HF_TEST_STORY_LULL_H
+
+/* What lull.story counts. */
+#include "tests/unit/core_world.h"
+
+static inline node_mask sleepers(const struct world *w)
+{
+	node_mask mask = 0;
+
+	for (uint8_t i = 0; i < w->n; i++)
+		mask |= core_sleeps(w->core[i]) ? node_bit(i) : 0;
+	return mask;
+}
+
+/* Of any kind. */
+static inline unsigned int events(const struct world *w)
+{
+	unsigned int n = 0;
+
+	for (size_t id = 0; id < sizeof w->seen / sizeof *w->seen; id++)
+		n += w->seen[id];
+	return n;
+}
+
+#endif

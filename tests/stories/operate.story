@@ -1,0 +1,293 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Orders about nodes and the cluster, and an agreed configuration (rules N4, O1 to O6, C1, C2).
+use orders
+include tests/stories/operate.h
+
+define wait for the answer: wait 3s
+condition all are $mode: each n in all: $n is down or $n.mode = NODE_MODE_$mode
+
+# ---- two orders about the same thing (N4) ----
+
+# An order tells which one its sender knew to be the newest when he last looked.
+define $n looks before $kind for $target: let known_$n = newest($n, REQUEST_$kind, $target)
+define $n gives $order... -> $answer: $n orders $order with value=known_$n -> $answer
+
+define after $first an unknowing $second is refused and a knowing one is $answer
+	started; n0 looks before $first for n1; n2 looks before $second for n1
+	n0 gives $first for n1 -> ACCEPTED; n2 gives $second for n1 -> BUSY
+	n2 looks before $second for n1; n2 gives $second for n1 -> $answer
+
+story an order whose sender did not know of the one before is refused, though that has ended
+	after GROUP_MOVE an unknowing GROUP_STOP is refused and a knowing one is ACCEPTED
+	after GROUP_STOP an unknowing GROUP_START is refused and a knowing one is ACCEPTED
+	after GROUP_STOP an unknowing RESOURCE_START is refused and a knowing one is ACCEPTED
+	after RESOURCE_STOP an unknowing RESOURCE_START is refused and a knowing one is ELSEWHERE
+	after NODE_STOP an unknowing NODE_START is refused and a knowing one is ACCEPTED
+	after NODE_STOP an unknowing NODE_REBOOT is refused and a knowing one is ACCEPTED
+	after NODE_STOP an unknowing CLUSTER_STOP is refused and a knowing one is ACCEPTED
+
+story orders about different things need not know of each other
+	started; n0 looks before RESOURCE_STOP for n1
+	n1 looks before GROUP_MOVE for n1; n2 looks before NODE_STOP for n2
+	n0 gives RESOURCE_STOP for n1 -> ACCEPTED
+	n1 gives GROUP_MOVE for n1 -> ACCEPTED
+	n2 gives NODE_STOP for n2 -> ACCEPTED
+
+define $first... excludes $second...
+	for one,other in n0,n1 n1,n2 n2,n0
+		started; $one enters $first; $other enters $second; wait 1s
+		answered[ANSWER_ACCEPTED] = 1; answered[ANSWER_BUSY] = 1
+define $first... goes along with $second...
+	for one,other in n0,n1 n1,n2 n2,n0
+		started; $one enters $first; $other enters $second; wait 1s
+		answered[ANSWER_BUSY] = 0
+
+story of two orders at the same moment, wherever they are given, none is accepted in vain
+	GROUP_MOVE to n1 excludes GROUP_MOVE to n2
+	GROUP_MOVE to n1 goes along with GROUP_MOVE to n1
+	GROUP_MOVE to n1 excludes GROUP_STOP
+	RESOURCE_STOP of r0 excludes GROUP_STOP
+	RESOURCE_STOP of r0 goes along with RESOURCE_STOP of r1 with group=g0
+	NODE_STOP for n0 excludes NODE_REBOOT for n0
+	NODE_STOP for n0 goes along with NODE_STOP for n2
+	NODE_STOP for n0 excludes CLUSTER_REBOOT
+	CLUSTER_SUSPEND goes along with RATIO_SET with ratio=2 value=1s
+	RATIO_SET with ratio=2 value=1s excludes RATIO_SET with ratio=3 value=1s
+
+story a start moves nothing: what runs is started where it is, or refused
+	started; n1 orders GROUP_START on n0 -> NOTHING_TO_DO
+	n1 orders GROUP_START on n2 -> ELSEWHERE; n1 orders RESOURCE_START on n2 -> ELSEWHERE
+	n1 orders RESOURCE_STOP of r0 -> ACCEPTED
+	n1 orders GROUP_START on n2 -> ELSEWHERE; n1 orders RESOURCE_START on n2 -> ELSEWHERE
+	n1.g0.intent.owner = n0; n1 orders GROUP_START on n0 -> ACCEPTED
+	n1 orders GROUP_STOP -> ACCEPTED; n1 orders GROUP_START on n2 -> ACCEPTED; g0 on n2
+
+story an order to a node shows in each moment from its acceptance until it is done
+	started; n0 enters NODE_STOP for n1
+	while answer NONE: wait 1ms
+	n0.n1.phase != NODE_MODE_ONLINE; wait 1s; n0.n1.phase = NODE_MODE_STOPPED
+	n0 enters NODE_START for n1
+	while n0.view.members != {n0,n1,n2}
+		answer NONE or n0.n1.phase = NODE_MODE_STARTING; wait 1ms
+	n0.n1.phase = NODE_MODE_ONLINE
+
+# ---- suspended (O1, O4) ----
+
+define suspended: started; n1 orders CLUSTER_SUSPEND
+
+story each node tells that the cluster is suspended or resumed, and by whom
+	started; n2 orders CLUSTER_RESUME -> NOTHING_TO_DO
+	n2 orders CLUSTER_SUSPEND -> ACCEPTED; event CLUSTER_SUSPENDED 3 times
+	last CLUSTER_SUSPENDED has node n2; last CLUSTER_SUSPENDED has arg[0] n2
+	for n in all: $n.cluster.intent.mode = CLUSTER_SUSPENDED
+	n0 orders CLUSTER_SUSPEND -> NOTHING_TO_DO
+	n1 orders CLUSTER_RESUME -> ACCEPTED
+	event CLUSTER_RESUMED 3 times; last CLUSTER_RESUMED has node n1
+
+story a suspended cluster refuses what would start or stop something
+	suspended
+	for kind in GROUP_START GROUP_STOP GROUP_MOVE RESOURCE_START RESOURCE_STOP NODE_STOP \
+		NODE_SHUTDOWN NODE_REBOOT CLUSTER_STOP CLUSTER_SHUTDOWN CLUSTER_REBOOT
+		n1 orders $kind for n1 -> SUSPENDED
+	for kind in NODE_START CLUSTER_START RATIO_RESET: n1 orders $kind for n1 -> NOTHING_TO_DO
+	n1 orders CONFIG for n1 -> BAD_VALUE
+	g0 on n0; all are ONLINE
+
+story it stays suspended when the coordinator starts again, and all do; what was lost waits
+	suspended; power off n0; wait 2s; g0 nowhere; n1.g0.blocked = GROUP_BLOCK_SUSPENDED
+	boot n0; wait 2s; g0 nowhere # its node is back, and nothing starts by itself
+	reboot all; wait 5s
+	n1.view.members = {n0,n1,n2}; n2.cluster.intent.mode = CLUSTER_SUSPENDED; g0 nowhere
+	n2 orders CLUSTER_RESUME -> ACCEPTED; g0 on n0
+
+story what an order took from its node before is brought to the other one; nothing else starts
+	for kind,target,goal in GROUP_MOVE,n2,n2 NODE_STOP,n1,n0
+		started; set slow[n1]={r1}; n0 orders GROUP_MOVE to n1 -> ACCEPTED
+		n0 orders $kind for $target -> ACCEPTED after 100ms
+		n0 orders CLUSTER_SUSPEND -> ACCEPTED after 100ms; n1.g0.intent.owner = nobody
+		set slow[n1]={}; r1 succeeds on n1; wait 1s; g0 on $goal
+		power off $goal; wait 1s; g0 nowhere
+
+story what did not stop for a restart is left alone while suspended, and costs no processor
+	started; set slow[n0]={r1}; n0 gets RESOURCE_LOST resource=r1
+	n1 orders CLUSTER_SUSPEND -> ACCEPTED after 100ms
+	r1 fails on n0; set slow[n0]={}; not within 40s spins(n0); n_stopped = 1
+	n1 orders CLUSTER_RESUME -> ACCEPTED; g0 on n1
+
+story safety is not suspended: who loses its lease stops its groups
+	suspended; isolate n0; wait 1s; n0 runs none of r0 r1; g0 nowhere
+	reconnect n0; wait 2s; g0 nowhere
+	n0 orders CLUSTER_RESUME -> ACCEPTED; g0 on n0
+
+story an agent that its system tells to end does not hang while suspended; nobody takes over
+	suspended; n0 leaves; wait 2s; n0 is down; g0 nowhere
+	n1 orders CLUSTER_RESUME -> ACCEPTED; g0 on n1
+
+# ---- stopping nodes (O2) ----
+
+story each node is stopped and started from each node
+	for at in n0..n2: for target,owner in n0,n1 n1,n0 n2,n0
+		started; $at orders NODE_STOP for $target -> ACCEPTED
+		$target.mode = NODE_MODE_STOPPED; g0 on $owner
+		power[$target] = FINAL_NONE; no event NODE_SILENT
+		$at orders NODE_START for $target -> ACCEPTED; all are ONLINE
+
+story a machine is shut down or rebooted when its groups have stopped
+	started; set slow[n0]={r1}; n1 enters NODE_SHUTDOWN for n0; wait 500ms
+	n0.mode = NODE_MODE_STOPPING; power[n0] = FINAL_NONE; no event NODE_POWER
+	set slow[n0]={}; r1 succeeds on n0; within 1s g0 on n1
+	wait 1s; power[n0] = FINAL_SHUTDOWN; answer ACCEPTED
+	event NODE_POWER once; last NODE_POWER has arg[0] POWER_SHUTDOWN
+	# the machine goes; nobody is fenced, nothing is lost; its next life is not told to leave
+	kill n0; wait 1s; g0 on n1
+	set power[n0]=FINAL_NONE; boot n0; wait 2s
+	n0.mode = NODE_MODE_ONLINE; power[n0] = FINAL_NONE
+	# one that has stopped already can still be sent to reboot
+	n1 orders NODE_STOP for n2 -> ACCEPTED; n1 orders NODE_STOP for n2 -> NOTHING_TO_DO
+	n1 orders NODE_REBOOT for n2 -> ACCEPTED; power[n2] = FINAL_REBOOT
+	n1 orders NODE_REBOOT for n9 -> BAD_TARGET
+
+story a node that is to leave is no candidate from that row on, before it says so itself
+	started; freeze n1; wait 5ms; n0 enters NODE_STOP for n1; wait 5ms
+	n0 enters GROUP_MOVE; thaw n1; wait 3s
+	g0 on n2; starts = 4 # two resources, here and there
+
+# ---- the last vote (O5) ----
+
+define one of three is away: started; power off n2; wait 1s
+
+story a node by whose vote the last one's groups run is stopped only by force
+	one of three is away
+	for target in n0 n1 # the group could go on elsewhere, too
+		for kind in STOP SHUTDOWN REBOOT: n1 orders NODE_$kind for $target -> NEEDED
+	g0 on n0; all are ONLINE
+	boot n2; wait 2s; n1 orders NODE_STOP for n1 -> ACCEPTED
+	n0 orders NODE_STOP for n2 -> NEEDED # who left is away
+	set force=yes; n0 orders NODE_STOP for n2 -> ACCEPTED; g0 nowhere
+
+story a node is not needed if nothing is lost by it that would go on
+	one of three is away
+	n1 orders GROUP_STOP -> ACCEPTED; n1 orders NODE_STOP for n1 -> ACCEPTED
+	one of three is away; n1 orders CLUSTER_STOP -> ACCEPTED; all are STOPPED
+	# the others could not run it
+	cluster of 3; give g0 nodes=[n0]; boot all; wait 2s; power off n2; wait 1s
+	n1 orders NODE_STOP for n1 -> NEEDED; n1 orders NODE_STOP for n0 -> ACCEPTED
+
+story of two nodes that are to go at the same moment one does, wherever it is ordered
+	for one,other in n0,n1 n1,n2 n2,n0
+		started; $one enters NODE_STOP for n1; $other enters NODE_REBOOT for n2; wait 2s
+		answered[ANSWER_ACCEPTED] = 1; answered[ANSWER_NEEDED] = 1; g0 on n0
+
+# ---- the permit (O6) ----
+
+define $n asks for the permit: $n enters NODE_STOP for $n with value=VALUE_PERMIT
+define $n asks for the permit -> $answer: $n asks for the permit; wait 3s; answer $answer
+define $n takes the permit from $holder -> $answer
+	$n orders NODE_START for $holder with value=VALUE_PERMIT -> $answer
+
+story of all that ask at the same moment one may go, and the next one only when that is back
+	for first in n0..n4
+		started on 5 nodes
+		for i in 0..4: (($first + $i) % 5) asks for the permit
+		wait 2s; answered[ANSWER_ACCEPTED] = 1; answered[ANSWER_BUSY] = 4
+		let holder = nobody
+		for n in all: if $n.mode = NODE_MODE_STOPPED: let holder = $n
+		holder != nobody; let other = ((holder + 1) % 5); peer_at(other, holder).permit
+		power off holder; wait 1s; other asks for the permit -> BUSY
+		boot holder; wait 2s; other asks for the permit -> ACCEPTED
+		other asks for the permit -> NOTHING_TO_DO
+
+story a person takes the permit from one that does not come back
+	started on 5 nodes; n1 asks for the permit -> ACCEPTED; power off n1; wait 1s
+	n2 orders NODE_START for n1 -> TARGET_DOWN; n2 asks for the permit -> BUSY
+	n3 takes the permit from n1 -> ACCEPTED; n3 takes the permit from n1 -> TARGET_DOWN
+	n2 asks for the permit -> ACCEPTED
+	n3 takes the permit from n2 -> ACCEPTED; n2.mode = NODE_MODE_ONLINE # it was still there
+	boot n1; wait 2s; all are ONLINE
+
+# ---- the whole cluster (O3) ----
+
+story the cluster is stopped and started from any node, with groups and without
+	for groups,stopper,starter in yes,n0,n2 yes,n1,n1 yes,n2,n0 no,n0,n0 no,n1,n1 no,n2,n2
+		cluster of 3; if not $groups: configure n_groups=0 n_resources=0
+		boot all; wait 2s; let before = starts
+		$stopper orders CLUSTER_STOP -> ACCEPTED; all are STOPPED; g0 nowhere
+		starts = before # nothing has wandered
+		no event NODE_SILENT LEASE_EXPIRED; wait 5s; all are STOPPED
+		$starter orders CLUSTER_START -> ACCEPTED; all are ONLINE
+		if $groups: g0 on n0
+		if not $groups: g0 nowhere
+		$starter orders CLUSTER_START -> NOTHING_TO_DO
+		# that start does not bring back who is stopped later
+		$starter orders NODE_STOP for n2 -> ACCEPTED; wait 5s; n2.mode = NODE_MODE_STOPPED
+
+story when their systems end them one after the other, the last one has a lease to stop its groups
+	started; set slow[n0]={r1}
+	for n in n2 n1 n0: $n leaves; wait (config.timeout_us / 2)
+	wait 500ms; no event LEASE_EXPIRED; n0.lease_valid
+	set slow[n0]={}; r1 succeeds on n0; wait 2s
+	each n in all: $n is down; no event LEASE_EXPIRED
+
+condition all reboot: each n in all: power[$n] = FINAL_REBOOT
+
+story the cluster is rebooted, and nothing wanders meanwhile
+	started; n1 orders CLUSTER_REBOOT -> ACCEPTED
+	all reboot; event NODE_POWER 3 times; starts = 2
+	boot all; wait 3s; g0 on n0
+
+# It alone knows the rows that tell the others to go.
+story a reboot reaches all, though the coordinator has nothing to stop
+	cluster of 3; give g0 nodes=[n1,n0,n2]; set power_is_quick=yes; boot all; wait 2s; g0 on n1
+	n2 enters CLUSTER_REBOOT; wait 2s; all reboot; no event NODE_SILENT
+
+# ---- an agreed configuration (C1, C2) ----
+
+define $nodes... prepare|prepares $hash: for n in $nodes: $n has $hash ready; wait 100ms
+define $n proposes $hash -> $answer: $n orders CONFIG with value=$hash -> $answer after 500ms
+condition nobody has applied it: each n in all: applied[$n] = 0
+define all but n2 have agreed
+	started; all prepare 0xbeef; slow disk on n2; n1 proposes 0xbeef -> NONE
+
+story a configuration is agreed on only if all have the same text ready
+	started; n1 proposes 0 -> BAD_VALUE; n1 proposes 0xbeef -> NOT_READY
+	n0 n1 prepare 0xbeef; event CONFIG_READY 2 times; n1 proposes 0xbeef -> NOT_READY
+	n2 prepares 0xbef0; n1 proposes 0xbeef -> NOT_READY; nobody has applied it
+	n2 prepares 0xbeef; n0 prepares 0; n1 proposes 0xbeef -> NOT_READY # one has lost it again
+	n0 prepares 0xbeef; n1 proposes 0xbeef -> ACCEPTED; event CONFIG_AGREED 3 times
+	for n in all
+		applied[$n] = 1; apply_generation[$n] = 1; apply_hash[$n] = 0xbeef
+		$n.cluster.intent.config_generation = 1
+
+story all or none: nobody applies it before all have it on disk
+	all but n2 have agreed; nobody has applied it
+	quick disk on n2; wait 100ms; answer ACCEPTED; each n in all: applied[$n] = 1
+
+# It had no view for a moment. Two halves that differ would never have another one.
+story when one has applied it, the others follow
+	all but n2 have agreed
+	configure config_hash=0xbeef objects_hash=0xbeef; n1 is reconfigured; wait 100ms
+	applied[n0] = 1; applied[n2] = 0 # not before it is on its own disk
+	quick disk on n2; wait 100ms; applied[n2] = 1
+
+story the others go on without a coordinator that dies with the row told and nothing answered
+	all but n2 have agreed; power off n0; quick disk on n2; wait 2s
+	answer ACCEPTED; applied[n1] = 1; applied[n2] = 1
+
+# It would run with what the cluster never agreed on, and with a newer generation, for ever.
+story a coordinator that is cut off does not apply a row that nobody else has heard of
+	started; all prepare 0xbeef; isolate n0
+	n0 enters CONFIG with value=0xbeef; wait 500ms; not answer ACCEPTED
+	wait 2s; applied[n0] = 0
+	n1 orders CLUSTER_SUSPEND -> ACCEPTED; reconnect n0; wait 2s
+	nobody has applied it; each n in all: $n.cluster.intent.config_generation = 0
+
+story who was away gets the row when it is back, and applies it as soon as it has the text
+	one of three is away; n0 n1 prepare 0xbeef; n1 proposes 0xbeef -> ACCEPTED
+	boot n2; wait 2s; n2.cluster.intent.config_hash = 0xbeef; applied[n2] = 0
+	n2 prepares 0xbeef; applied[n2] = 1
+	wait 1s; applied[n2] = 1 # once
+	n2 prepares 0xbeef; applied[n2] = 2 # it did not succeed, and says so by another try
+
+story generations go on from what is configured, though the rows on disk were lost
+	cluster of 3; configure config_generation=7 config_hash=0xbeee; boot all; wait 2s
+	all prepare 0xbeef; n1 proposes 0xbeef -> ACCEPTED; apply_generation[n2] = 8

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_RECONFIGURE_H
+#define HF_TEST_STORY_RECONFIGURE_H
+
+#include "tests/unit/core_world.h"
+
+#include <errno.h>
+
+#define HASH_OLD 0x100ULL
+#define HASH_NEW 0x200ULL
+
+/* The core of `node` goes on with what is configured now: 0. Or it stays as it is: -errno. */
+static inline int try_config(struct world *w, uint8_t node)
+{
+	struct core *c;
+
+	w->config.self = node;
+	int r = core_reconfigure(w->core[node], &w->config, &c);
+	if (r < 0)
+		return r;
+	core_free(w->core[node]);
+	w->core[node] = c;
+	/* monitors begin anew, whatever their drivers did */
+	memset(w->checks[node], 0, sizeof w->checks[node]);
+	memset(w->failing[node], 0, sizeof w->failing[node]);
+	core_check(c);
+	return 0;
+}
+
+#endif

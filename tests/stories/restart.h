@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_RESTART_H
+#define HF_TEST_STORY_RESTART_H
+
+/* Whether a group's row, as node `at` has it, is still the same in each byte. */
+#include "tests/stories/look.h"
+
+static struct group_intent noted_row;
+
+static inline void note_row(const struct world *w, uint8_t at, uint16_t group)
+{
+	noted_row = group_at(w, at, group).intent;
+}
+
+static inline bool row_is_as_noted(const struct world *w, uint8_t at, uint16_t group)
+{
+	struct group_intent row = group_at(w, at, group).intent;
+
+	return memcmp(&row, &noted_row, sizeof row) == 0;
+}
+
+#endif

@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Restarts in place, by the recovery of a monitor (rules M1, M2, L3).
+use monitors
+include tests/stories/restart.h
+
+define count anew: clear n_stopped starts begun[n0]
+
+story a resource is restarted with what depends on it
+	m0 watches r0; call note_row n1 g0; count anew; forget events; set slow[n0]={r1}
+	m0 finds an error on n0; n_stopped = 1; stopped[0] = r1; cause[n0] = CAUSE_RESTART
+	not n0 checks m0 # rule M1
+	n1.g0.state = GROUP_STARTING; n1 sees m0 ERROR on n0 # nothing says otherwise yet
+	r1 succeeds on n0; n_stopped = 2; stopped[1] = r0; starts = 2; cause[n0] = CAUSE_RESTART
+	wait a moment; n0 checks m0; begun[n0] = 1
+	# by the same owner, by the same row, and nobody else has moved
+	g0 on n0; row_is_as_noted(n1, g0); no event GROUP_PLACED
+	last MONITOR_RESTART has arg[1] 1; last MONITOR_RESTART has arg[2] 1
+	last MONITOR_RESTART has resource r0; last RESOURCE_RESTARTING has arg[0] m0
+	last GROUP_ONLINE has arg[0] CAUSE_RESTART
+
+story what it depends on is not touched
+	two plain groups; add watch m0 of r1; add monitor m1 with active_resource=r0; start all
+	count anew; m0 finds an error on n0
+	n_stopped = 1; stopped[0] = r1; starts = 1; begun[n0] = 1
+
+story all of a group is down before any of it comes up again
+	two plain groups
+	for m,g in m0,g1 m1,g1 m2,g0
+		add monitor $m with recovery=RECOVER_GROUP target=$g restarts=1
+	start all; m1 says NORMAL on n0; count anew; set slow[n0]={r2}
+	m0 finds an error on n0
+	n0 checks none of m0 m1 # though they check always: their target is restarted
+	n0 checks m2; n2 sees m1 NORMAL on n0
+	n_stopped = 2; not n0 runs r3; starts = 0
+	r2 succeeds on n0; wait a moment; starts = 2; n0 runs r2 r3; n0 checks m0 m1
+	event GROUP_RESTARTING once; last GROUP_RESTARTING has group g1; g0 on n0
+
+story the recovery of a node restarts all of its groups, and then moves them
+	two plain groups
+	add monitor m0 with recovery=RECOVER_NODE restarts=1 failovers=FAILOVERS_NODES
+	start all; count anew
+	m0 finds an error on n0; n_stopped = 4; starts = 4; event GROUP_RESTARTING 2 times
+	set slow[n0]={r0}; count anew
+	m0 finds an error on n0; n1 sees m0 ERROR on n0; not n0 checks m0 # till its groups are gone
+	r0 succeeds on n0; wait 1s; begun[n0] = 1 # rule M3
+	g0 on n1; n1 runs r2 r3; n2.g1.intent.cause = CAUSE_MONITOR
+	# the monitor goes on there, with nothing to do it good: nothing is left but the end
+	m0 finds an error on n0; last FINAL_ACTION has arg[0] FINAL_NONE
+
+story if the start of a restart fails, it has all its tries, and then the group fails over
+	two plain groups; add watch m0 of r1 with restarts=5; give r1 start_retries=2; start all
+	n0 gets RESOURCE_LOST resource=r1 # one failure of long ago, which does not count any more
+	wait a moment; g0 on n0
+	set broken[n0]={r1}; count anew; m0 finds an error on n0; within 1s g0 on n1
+	starts = (3 + 2) # three here, two there
+	n2.g0.intent.cause = CAUSE_FAILURE
+
+story if the stop of a restart fails, nothing starts before it has worked (Q4)
+	m0 watches r0; set stuck[n0]={r0}; m0 finds an error on n0; wait 5s
+	n2.g0.state = GROUP_STOP_FAILED; n0 runs r0; not n0 runs r1; not n1 runs r0; not n2 runs r0
+	set stuck[n0]={}; within 31s g0 on n1
+
+define the lease ends while r1 is $slow
+	m0 watches r1; set $slow[n0]={r1}; m0 finds an error on n0; count anew
+	isolate n0; within 1s g0 on n1; starts = 4 # two groups of two, at the other node
+define nothing is left of the restart
+	wait 1s; starts = 4; n0 runs none of r0..r3
+	set slow_start[n0]={}; reconnect n0; wait 1s; starts = 4; g0 on n1
+
+story a restart is a stop and a start under one lease, or nothing (L3, G1)
+	the lease ends while r1 is slow; r1 succeeds on n0; nothing is left of the restart
+	the lease ends while r1 is slow_start; nothing is left of the restart
+
+story a row that takes the group away ends its restart
+	m0 watches r0; set slow[n0]={r1}; m0 finds an error on n0; count anew
+	n2 orders GROUP_MOVE of g0 to n2; not n2 runs r0
+	r1 succeeds on n0; cause[n0] = CAUSE_ADMIN # of the stop of r0
+	wait 1s; g0 on n2; starts = 2
+	set slow[n0]={}; n2 orders GROUP_MOVE of g0 to n0
+	wait 1s; g0 on n0 # nothing is left of the restart

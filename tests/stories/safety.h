@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_SAFETY_H
+#define HF_TEST_STORY_SAFETY_H
+
+/* Vectors that are on their way from one node to another. */
+#include "tests/unit/core_world.h"
+
+/* One says that its sender is empty (Q5), has no view, and has promised one after the first. */
+static inline bool says_empty(const struct world *w, uint8_t from, uint8_t to)
+{
+	for (unsigned int k = 0; k < w->n_queue; k++) {
+		const struct vector_head *h = &w->queue[k]->vector.head;
+
+		if (w->queue[k]->from == from && w->queue[k]->to == to && h->empty &&
+		    !h->accepted.members && h->promised >= 2)
+			return true;
+	}
+	return false;
+}
+
+/* They lie in a socket for so long. */
+static inline void delay_vectors(struct world *w, uint8_t from, uint8_t to, uint64_t us)
+{
+	for (unsigned int k = 0; k < w->n_queue; k++)
+		if (w->queue[k]->from == from && w->queue[k]->to == to)
+			w->queue[k]->at = ha_time_add(w->now, us);
+}
+
+#endif

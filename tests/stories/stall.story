@@ -1,0 +1,236 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Agents that stall while their kernel answers (docs/kernel.md, rule K11).
+use kernels
+
+story a kernel path that comes or goes is told once, and nothing else changes
+	cluster of 3; boot with kernels and a stall timeout of 5s
+	the kernel of n2 answers nothing; wait 3s
+	event KERNEL_UP 4 times; no event KERNEL_DOWN # of n0 and n1, at two nodes each
+	n0.n1.kernel_paths = 1; n0.n1.kernel_known; n0.n1.kernel_rtt_us = (2 * DELAY_US)
+	n0.n2.kernel_paths = 0; not n0.n2.kernel_known
+	lose probes and answers from n0 to n1; wait 1s
+	event KERNEL_DOWN 2 times # for the probes of n0, and for its answers
+	last KERNEL_DOWN has arg[0] 0; last KERNEL_DOWN has arg[1] between 30ms 40ms
+	n0 takes n1 for MEMBER; no event NODE_SILENT LINK_DOWN
+	clear kernels().lose; wait 1s; event KERNEL_UP 6 times; event KERNEL_DOWN 2 times
+
+story a stalled owner keeps all that it has
+	3 nodes that may stall for 10s; let epoch = n1.view.epoch
+	freeze n0; within 60ms event NODE_STALLED
+	last NODE_STALLED has node n0; last NODE_STALLED has arg[0] between 15ms 45ms
+	last NODE_STALLED has arg[1] 10s; last NODE_STALLED has arg[2] 1
+	during 5s n0 holds the group
+	event NODE_STALLED 2 times; no event NODE_SILENT VIEW_ACCEPTED
+	n1 takes n0 for STALLED; n1.n0.stalled_us between 5s 5100ms; n1.n2.stalled_us = 0
+	thaw n0; wait 100ms; during 1s n0 holds the group
+	event LEASE_KEPT once; last LEASE_KEPT has arg[0] between 5s 5100ms
+	last LEASE_KEPT has arg[1] between 4900ms 5100ms; last LEASE_KEPT has arg[2] {n1,n2}
+	event NODE_RESUMED 2 times; last NODE_RESUMED has arg[0] between 5s 5100ms
+	no event LEASE_EXPIRED LEASE_REFUSED; n0.view.epoch = epoch; n1 takes n0 for MEMBER
+
+story a stall expires in time, not just by the next beat or answer
+	for phase in 0..10ms/1300us
+		3 nodes that may stall for 300ms; wait $phase
+		freeze n0; within 1s event NODE_STALL_EXPIRED
+		last NODE_STALL_EXPIRED has arg[0] between 300ms (300ms + 10us)
+
+# At the limit, by the word of its kernel; and while its lease goes on nobody else has one.
+story the group goes elsewhere when a stall has expired
+	3 nodes that may stall for 300ms; let since = now.us
+	freeze n0; within 1s event NODE_STALL_EXPIRED; (now.us - since) between 285ms 305ms
+	last NODE_STALL_EXPIRED has arg[0] between 300ms 301ms
+	last NODE_STALL_EXPIRED has arg[1] 300ms
+	event NODE_SILENT once # what others look for
+	n0 holds the group; within 100ms g0 on n1; not n0 holds the group
+	n0 runs r0 # its agent knows nothing of it
+	# it wakes up: the kernel was refused the lease (K5)
+	thaw n0; wait 5ms; event LEASE_REFUSED once; no event LEASE_KEPT; not n0 runs r0
+	wait 1s; n1 takes n0 for MEMBER; n1 holds the group
+
+story a stalled one that is cut off as well is not refused: its lease just ends
+	3 nodes that may stall for 10s; freeze n0; wait 500ms; n0 holds the group
+	isolate n0; within 200ms g0 on n1; not n0 holds the group
+	thaw n0; wait 5ms
+	event LEASE_EXPIRED once; no event LEASE_REFUSED LEASE_KEPT; not n0 runs r0
+
+story with no stall timeout it counts as failed at once, as without a kernel path
+	3 nodes that may stall for 0
+	freeze n0; within 45ms event NODE_SILENT; no event NODE_STALLED
+
+# ---- Q6: addresses that a kernel lets nobody reach ----
+
+define a group of nothing but addresses
+	cluster of 3; give r1 address=yes; boot with kernels and a stall timeout of 300ms
+	settle; forget events
+define wait until n0 has lost it
+	let last_held = now.us
+	while n0 holds the group: let last_held = now.us; wait 10us
+
+story nobody waits for a lease to run out if the kernel says that it answers for nothing
+	a group of nothing but addresses
+	freeze n0; the kernel of n0 finds no agent; wait until n0 has lost it
+	within 40ms g0 on n1; (now.us - last_held) between 0 5ms
+	event PROOF once; last PROOF has arg[0] PROOF_DARK
+	thaw n0; wait 1s; n1 holds the group; not n0 runs r0
+
+story what the agent had yet to tell of its lease when it stopped changes nothing (K5)
+	a group of nothing but addresses
+	let generation = generation_of(n0); let epoch = kernels().node[n0].installed
+	freeze n0; within 1s event PROOF
+	call write_lease n0 (generation + 2) (now.us + 1s) epoch; not n0 holds the group
+
+story a kernel that has gone dark is a proof after a stall, too
+	a group of nothing but addresses; wait 50ms
+	freeze n0; wait until n0 has lost it; within 20ms g0 on n1
+
+story it is no proof where the kernel does not keep the addresses to the lease
+	a group of nothing but addresses
+	n0 gets OBSTACLE obstacle=OBSTACLE_LEASE text=""; wait 50ms
+	freeze n0; wait until n0 has lost it; not within 20ms g0 on n1
+
+story it is no proof if the coordinator does not hear of it
+	a group of nothing but addresses; wait 50ms
+	freeze n0; lose probes and answers from n0 to n1
+	wait until n0 has lost it; not within 20ms g0 on n1
+
+# ---- stalled or silent ----
+
+define after $phase n0 is cut off and found silent
+	settle; wait $phase; forget events
+	isolate n0; let since = now.us
+	within 200ms event NODE_SILENT; no event NODE_STALLED
+
+story a node that is gone with its kernel is found as fast as without a kernel path
+	for phase in 0..10ms/700us
+		cluster of 3; after $phase n0 is cut off and found silent
+		let without = (now.us - since)
+		cluster of 3; boot with kernels and a stall timeout of 10s
+		after $phase n0 is cut off and found silent; (now.us - since) = without
+
+define n0 is found silent and stays so
+	within 45ms event NODE_SILENT; last NODE_SILENT has node n0; no event NODE_STALLED
+	wait 200ms; n1 takes n0 for SILENT # a kernel that goes on is not a beat
+
+story a node whose beats alone are lost is not stalled
+	3 nodes that may stall for 10s; lose beats from n0 to n1 n2
+	n0 is found silent and stays so
+
+story a node whose agent has ended is not stalled
+	3 nodes that may stall for 10s
+	kill n0; the kernel of n0 finds no agent; the lease of n0 is ended
+	n0 is found silent and stays so
+
+story a node whose kernel tells of another agent is not stalled
+	3 nodes that may stall for 10s
+	kill n0; set kernels().node[n0].incarnation=(kernels().node[n0].incarnation + 1)
+	n0 is found silent and stays so
+
+story a node whose kernel answers nothing is not stalled
+	3 nodes that may stall for 10s; kill n0; the kernel of n0 answers nothing
+	n0 is found silent and stays so
+
+define n0 has been stalled for a while
+	3 nodes that may stall for 10s; freeze n0; wait 500ms; n1 takes n0 for STALLED
+define its stall is not waited out
+	within 45ms event NODE_SILENT; no event NODE_STALL_EXPIRED; within 200ms g0 on n1
+
+story a stall is over when the kernel falls silent too
+	n0 has been stalled for a while; the kernel of n0 answers nothing
+	its stall is not waited out
+
+story a stall is over when the agent ends
+	n0 has been stalled for a while; the kernel of n0 finds no agent; the lease of n0 is ended
+	its stall is not waited out
+
+story it is no news that an agent does nothing after it has left and said so
+	2 nodes that may stall for 10s; set force=yes; n0 enters NODE_STOP for n1
+	while n1.mode != NODE_MODE_STOPPED: wait 100us
+	while n0.n1.mode != NODE_MODE_STOPPED: wait 10us
+	freeze n1; wait 300ms; no event NODE_STALLED NODE_SILENT; n0 takes n1 for LEFT
+
+story another agent of the node is a restart, not the end of a stall
+	3 nodes that may stall for 10s; freeze n1; wait 300ms; n0 takes n1 for STALLED
+	boot n1; wait 25ms; event NODE_RESTARTED 2 times; no event NODE_RESUMED
+	during 1s n0 holds the group; n0 takes n1 for MEMBER
+
+story only a beat makes a silent one heard, not that it stalls as well
+	2 nodes that may stall for 10s; lose beats from n0 to n1; within 45ms event NODE_SILENT
+	freeze n0; wait 200ms; no event NODE_STALLED; n1 takes n0 for SILENT
+	n1.view.members = {n0,n1} # its kernel grants on
+
+story a timeout that grows does not wake a stalled one
+	3 nodes that may stall for 10s; freeze n0; within 60ms event NODE_STALLED; wait 0
+	configure timeout_us=300ms lease_us=400ms; n1 is reconfigured; n1 gets TICK; n1 gets TICK
+	n1 takes n0 for STALLED; no event NODE_RESUMED
+
+# For the stall timeout it is taken for one that has yet to be heard.
+story who goes on now and then while its beats are lost is not waited for for ever
+	3 nodes that may stall for 300ms; freeze n1; wait 40ms; n0 takes n1 for STALLED
+	for time in 1..9
+		set kernels().node[n1].progress=(kernels().node[n1].progress + 1)
+		set kernels().node[n1].progress_at=(now.us - 8ms)
+		wait 27ms; n0 takes n1 for STALLED
+	wait 27ms; n0 takes n1 for SILENT; event NODE_STALL_EXPIRED
+
+story who goes on for good and is not heard is silent
+	3 nodes that may stall for 10s; freeze n1; wait 500ms
+	lose beats from n1 to n0 n2; thaw n1; wait 20ms; n0 takes n1 for STALLED
+	within 15ms event NODE_SILENT; no event NODE_RESUMED
+
+story one that is in no view is not waited for
+	cluster of 3; boot with kernels and a stall timeout of 60s
+	lose beats from n2 to n1; lose beats from n1 to n2; settle; n0.view.members = {n0,n1}
+	freeze n2; wait 500ms; no event NODE_STALLED; n0 takes n2 for SILENT
+
+story neither the age nor the silence of others grows while an agent itself does not run (D3)
+	3 nodes that may stall for 2s; freeze n0; wait 500ms; freeze n1; wait 1s
+	thaw n1; wait 0; n1 takes n0 for STALLED # before it hears anything
+	wait 100ms; no event NODE_STALL_EXPIRED NODE_SILENT
+	n1 takes n0 for STALLED; n0 holds the group
+
+# ---- what waits for a stalled one ----
+
+story who leaves does not wait for the word of one that cannot say it
+	3 nodes that may stall for 60s; freeze n2; wait 200ms
+	n1 leaves; wait 30ms; n1 is down
+
+define two hosts whose monitor shuts a node down
+	cluster of 3 with 1 witness; add monitor m0 with recovery=RECOVER_NODE final=FINAL_SHUTDOWN
+	boot with kernels and a stall timeout of 60s; settle
+
+story a stalled one is nobody to leave a group to (F2)
+	two hosts whose monitor shuts a node down; wait 200ms
+	m0 says ERROR on n0; event FINAL_ACTION; no event FINAL_SUPPRESSED
+	two hosts whose monitor shuts a node down; freeze n1; wait 200ms
+	m0 says ERROR on n0; event FINAL_SUPPRESSED; no event FINAL_ACTION
+
+story no group goes to a stalled node
+	3 nodes that may stall for 2s; freeze n1; wait 200ms
+	# a command that needs everybody's word waits for it, and the group goes on meanwhile
+	n0 enters GROUP_MOVE of g0; during 200ms n0 holds the group
+	answer NONE; n0.g0.blocked = GROUP_BLOCK_NONE
+	thaw n1; wait 500ms; answer ACCEPTED; n0.g0.waits_node = nobody; g0 on n1
+	# so does one that names the stalled node, and meanwhile the group stays where it is
+	freeze n0; wait 200ms
+	n2 enters GROUP_MOVE of g0 to n0; wait 200ms; answer NONE; g0 on n1
+
+story a service stays up while an order waits for a third one that does not respond
+	for kind,target in GROUP_MOVE,n1 NODE_STOP,n0
+		3 nodes that may stall for 600ms; freeze n2; wait 200ms; n0 takes n2 for STALLED
+		n0 enters $kind to $target; during 200ms n0 holds the group
+		thaw n2; within 500ms g0 on n1; answer ACCEPTED
+
+story a group tells that the only place left for it is stalled
+	3 nodes with 1 witness that may stall for 60s
+	n0 enters GROUP_STOP of g0; wait 300ms; g0 nowhere
+	set fail_start[n0]=yes; freeze n1; wait 200ms
+	n0 enters GROUP_START of g0; wait 200ms
+	n0.g0.blocked = GROUP_BLOCK_STALLED; n0.g0.waits_node = n1
+
+story nothing is taken away for a failback while a third one is stalled
+	cluster of 3; give g0 failback=yes; boot with kernels and a stall timeout of 60s; settle
+	set slow_start[n1]={r0}; isolate n0; wait 200ms
+	reconnect n0; wait 300ms; n1.view.members = {n0,n1,n2}
+	freeze n2; wait 100ms; n1 takes n2 for STALLED
+	r0 succeeds on n1; g0 on n1; during 2s n1 holds the group
+	thaw n2; within 500ms g0 on n0

@@ -1,0 +1,78 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Two nodes whose takeover changes while they run (rule J9), and one of them is lost meanwhile.
+use fencing
+include tests/stories/takeover.h
+
+# The arbiter is never reached here. Either way there are the devices.
+define go by arbiter: configure takeover=TAKEOVER_LEASE fence_tie=no arbiter=yes
+define go by fencing: configure takeover=TAKEOVER_FENCE fence_tie=yes arbiter=no
+
+define two nodes that go by $takeover
+	fencing cluster of 2 with config_hash=0x100 safety_hash=0x100; go by $takeover
+	give r0 name="r0"; give r1 name="r1"; bring it up
+
+define the next configuration goes by $takeover
+	configure config_hash=0x200 safety_hash=0x200; go by $takeover
+define both get ready
+	for n in all: $n gets CONFIG_READY hash=0x200 regroups=yes fences=yes
+	wait 100ms
+define $n proposes it: $n enters CONFIG with value=0x200
+define $n changes over: $n is reconfigured; call check_core $n
+
+# They still go by the former one.
+define two nodes agree to go from $former to $next
+	two nodes that go by $former; the next configuration goes by $next
+	both get ready; n0 proposes it; wait 100ms; answer ACCEPTED
+
+story if nobody is lost nothing moves, nobody is shot, and in the end only the new takeover counts
+	for former,next in fencing,arbiter arbiter,fencing
+		two nodes agree to go from $former to $next
+		n1.cluster.intent.regroups; n1.cluster.intent.fences
+		n0 changes over; wait 200ms; n0.cluster.intent.fences
+		n1 changes over; wait 300ms; not n0.cluster.intent.fences
+		each n in all: not $n.cluster.intent.regroups
+		g0 on n0; starts = 0; no shot
+
+story that the coordinator goes by it is word enough, if his word that it was accepted is lost
+	two nodes that go by arbiter; the next configuration goes by fencing; both get ready
+	n1 proposes it; within 100ms n1.cluster.intent.regroups
+	set lose[n0][n1]=yes; within 100ms applied[n0] > 0; answer NONE
+	n0 changes over; set lose[n0][n1]=no no_answers[n0]=yes
+	wait 50ms; answer ACCEPTED
+
+define n0 is lost: isolate n0; power off n0; wait 300ms
+define n1 switches it off and takes over: within 5s g0 on n1; shots() > 0
+
+story who is left when both have changed over switches the other one off and takes over
+	for former,next in fencing,arbiter arbiter,fencing
+		two nodes agree to go from $former to $next
+		n0 changes over; wait 20ms; n1 changes over
+		n0 is lost; n1 switches it off and takes over
+
+story who is left and still goes by fencing switches the other one off and takes over
+	two nodes agree to go from fencing to arbiter; n0 changes over
+	n0 is lost; n1 switches it off and takes over
+
+story who is left and still goes by the arbiter does so when it has changed over, too
+	two nodes agree to go from arbiter to fencing; n0 changes over
+	n0 is lost; n1 changes over # it has no devices before
+	n1 switches it off and takes over
+
+# A half has gone on by the quorum disk, and may do so again by the former configuration.
+story the next configuration is not applied before the other half surely runs nothing (J3)
+	fencing cluster of 2 with fence_tie=no config_hash=0x100 safety_hash=0x100
+	configure disk_timeout_us=100ms stall_timeout_us=100ms interval_us=5ms; bring it up
+	the devices of n1 fail; let life = n1.incarnation; both get ready
+	set disk_slow[n1]=yes # it is lost before the row is on its disk
+	n0 proposes it; wait 10ms; power off n1; wait 5s
+	n0.view.members = {n0}; g0 on n0; n0.cluster.intent.regroups; applied[n0] = 0
+	n0 gets FENCED node=n1 incarnation=life; wait 100ms
+	applied[n0] = 1; apply_hash[n0] = 0x200
+
+condition it is refused: regroups(n0) = -EINVAL
+
+story not every configuration can follow while groups run
+	two nodes that go by fencing; the next configuration goes by arbiter; regroups(n0) = 1
+	give n1 n_fence_levels=0; it is refused # who goes by fencing must be switched off by it
+	give n1 n_fence_levels=2 votes=0; configure arbiter=no; it is refused
+	give n1 votes=1; configure disk_timeout_us=config.timeout_us; it is refused

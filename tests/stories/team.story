@@ -1,0 +1,155 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Groups that share their node (rule G21).
+use monitors
+
+# g1 follows g0.
+define a team
+	two plain groups; give g1 start_after=[g0] start_same_node=yes start_wait_us=1min
+	for g in g0 g1: give $g stop_wait_us=1min
+	for r in r0..r3: give $r stop_timeout_us=1min
+define started: a team; start all; clear n_stopped
+define order $order...: n1 orders $order
+
+condition both are on $n: g0 is online on $n and g1 is online on $n
+define the follower has stopped first
+	n_stopped = 4; stopped[0] >= r2; stopped[1] >= r2; stopped[2] < r2; stopped[3] < r2
+	clear n_stopped
+
+# ---- orders ----
+
+story they move together, and the follower stops first
+	started; both are on n0
+	order GROUP_MOVE of g0 to n1 -> ACCEPTED; wait 1s
+	both are on n1; the follower has stopped first
+	order GROUP_MOVE of g1 to n2 -> ACCEPTED; wait 1s # it takes the other one along
+	both are on n2; the follower has stopped first
+	order NODE_STOP for n2 -> ACCEPTED; wait 1s
+	both are on n0; the follower has stopped first
+
+story the follower stops and starts with the other one, which can be without it
+	started; order GROUP_STOP of g0 -> ACCEPTED; wait 1s; the follower has stopped first
+	n1 sees g1 blocked by WAIT; n1.g1.waits_for = g0
+	wait 3min # longer than the wait of a first start
+	order GROUP_START of g0 on n2 -> ACCEPTED; wait 1s; both are on n2
+	order GROUP_STOP of g1 -> ACCEPTED; g0 is online on n2
+	order GROUP_START of g1 on n0 -> TOGETHER
+	order GROUP_START of g1 -> ACCEPTED; wait 1s; both are on n2
+
+story a follower that can do without the other one goes on, and joins it later
+	a team; give g1 start_wait_continue=yes; start all
+	order GROUP_STOP of g0; wait 1s; g1 is online on n0
+	order GROUP_START of g0 on n1; wait 1s; both are on n1
+
+story the follower of a follower stops first, and goes where they go
+	a team; add group g2 like g1 with start_after=[g1]; give r3 group=g2
+	start all; wait 1s; g2 is online on n0; clear n_stopped
+	order GROUP_MOVE of g1 to n1; wait 1s
+	both are on n1; g2 is online on n1; stopped[0] = r3; stopped[1] = r2
+	order GROUP_STOP of g0; wait 1s; g2 is not online
+	order GROUP_START of g0; wait 1s; g0.state = GROUP_ONLINE; g2 is online on g0.current
+
+define all have the configuration $hash ready
+	for n in all: $n gets CONFIG_READY hash=$hash
+	wait 1s
+define a change is prepared: all have the configuration 0xbeef ready
+define the change is given up: all have the configuration 0 ready
+
+story a pause stops them in the order of any other stop, and they come back where they were (C7)
+	started; order GROUP_MOVE of g0 to n1; wait 1s; both are on n1; clear n_stopped
+	a change is prepared; n0 orders GROUP_PAUSE of g0 -> ACCEPTED; wait 1min
+	the follower has stopped first; n1 sees g0 blocked by CHANGE
+	the change is given up; both are on n1
+	# given up while the stop of the one still waits for the other
+	set stuck[n1]={r3}
+	a change is prepared; n0 orders GROUP_PAUSE of g0 -> ACCEPTED; wait 1s; n1 runs r0 r1
+	set stuck[n1]={}; the change is given up; wait 1min; both are on n1
+
+# ---- while the follower stops ----
+
+story after a later order the follower need not stop any more (G17)
+	started; set slow[n0]={r2}
+	order GROUP_STOP of g0 -> ACCEPTED; n1.g1.intent.owner = nobody
+	order GROUP_START of g0 -> ACCEPTED; g0 is online on n0; n1.g1.intent.owner = n0
+	r2 succeeds on n0; wait 1s; both are on n0
+	n_stopped = 2 # nothing of the one that it follows
+
+story a move is taken back: the one that is followed has not stopped yet, and stays (G17)
+	started; set slow[n0]={r2}
+	order GROUP_MOVE of g0 to n2 -> ACCEPTED; g0 is online on n0
+	order GROUP_MOVE of g0 to n0 -> ACCEPTED; order GROUP_MOVE of g0 to n0 -> NOTHING_TO_DO
+	r2 succeeds on n0; wait 1s; both are on n0; n_stopped = 2
+
+story an order outlives the coordinator
+	started; order GROUP_MOVE of g0 to n1; wait 1s; both are on n1; set slow[n1]={r2}
+	order GROUP_MOVE of g0 to n2 -> ACCEPTED; n1.g0.waits_for = g1; n1 runs r0
+	kill n0; wait 1s; r2 succeeds on n1; wait 1s; both are on n2
+
+story they stay if the node is lost where they were to go
+	started; set slow[n0]={r2}; order GROUP_MOVE of g0 to n2 -> ACCEPTED
+	kill n2; wait 1s; r2 succeeds on n0; wait 1s; both are on n0
+
+# ---- where they go by themselves ----
+
+story they fail over together, and back
+	a team; give g0 failback=yes; start all
+	power off n0; wait 1s; both are on n1; clear n_stopped
+	boot n0; wait 2s; both are on n0; the follower has stopped first
+	# where a command has put one of them, all stay
+	order GROUP_MOVE of g1 to n1; wait 3s; both are on n1
+
+story they go to a node that they have in common, and without one it is better one than none
+	a team; give g0 nodes=[n1,n2]; give g1 nodes=[n0,n2]
+	boot all; wait 2s; both are on n2 # although g0 prefers n1
+	order GROUP_MOVE of g0 to n1 -> TOGETHER; order GROUP_MOVE of g0 -> NO_TARGET
+	power off n2; wait 1s; g0 is online on n1; g1 is not online
+	boot n2; wait 2s; both are on n2
+
+story if a rule keeps them apart, who runs is not moved from node to node for who cannot
+	a team; configure n_exclusions=1 exclusions[0].absolute=yes exclusions[0].groups[0]={g0,g1}
+	boot all; wait 5s; g0 is online on n0; g1 is not online; n_stopped = 0
+
+story a follower that fails takes the other one along, as long as there is another node
+	started; set broken[n0]={r2} broken[n1]={r2}
+	r2 ends on n0; wait 3s; both are on n2 # by way of n1
+	# now there is none: the one that is well stays
+	set broken[n2]={r2}; r2 ends on n2; wait 3s
+	g0 is online on n2; g1 is not online; n1.g1.failed
+	# it is tried again there, without harm to the other
+	clear n_stopped; wait 2min; g0 is online on n2
+	each i in 0..63: $i >= n_stopped or stopped[$i] >= r2
+	set broken[n2]={}; wait 6min; both are on n2
+
+story the follower starts though it has missed something for longer than it would wait for g0
+	started; order GROUP_STOP of g1
+	for n in all: $n gets OBSTACLE group=g1 obstacle=OBSTACLE_MISSING
+	order GROUP_START of g1; wait 3min; g1 is not online; n0 sees g1 blocked by MISSING
+	for n in all: $n gets OBSTACLE group=g1 obstacle=OBSTACLE_NONE
+	wait 2s; both are on n0
+
+# ---- gates ----
+
+define a team with a gate for $g: a team; add monitor m0 with gate=yes gated=$g; boot all
+define the gate opens: wait 500ms; m0 says NORMAL on all; wait 2s; both are on n0
+
+story a group whose gate shuts was well, so those who follow it stop before it (M8)
+	a team with a gate for g0; the gate opens; clear n_stopped
+	m0 says ERROR on n0; wait 2s; both are on n1; the follower has stopped first
+
+story the follower starts though its gate was shut for longer than it would wait for g0
+	a team with a gate for g1; the gate opens
+	m0 says ERROR on all; wait 3min
+	g0 is online on n0; g1 is not online; n0 sees g1 blocked by UNFIT
+	m0 says NORMAL on all; wait 2s; both are on n0
+
+story a gate that fails wherever the follower runs moves the other one ever more rarely
+	a team with a gate for g1; let end = (now.us + 10min); let at = n0; let moves = 0
+	m0 says NORMAL on all; wait 1s
+	while now.us < end
+		if g0.state = GROUP_ONLINE and g0.current != at
+			let at = g0.current; let moves = (moves + 1)
+		for n in all
+			let status = MONITOR_NORMAL
+			if g1 is online on $n: let status = MONITOR_ERROR
+			$n gets MONITOR monitor=m0 status=status text="no answer"
+		wait 1s
+	moves between 1 7
