@@ -216,7 +216,7 @@ story the cluster is stopped and started from any node, with groups and without
 		no event NODE_SILENT LEASE_EXPIRED; wait 5s; all are STOPPED
 		$starter orders CLUSTER_START -> ACCEPTED; all are ONLINE
 		if $groups: g0 on n0
-		if not $groups: g0 nowhere
+		if not $groups: starts = 0
 		$starter orders CLUSTER_START -> NOTHING_TO_DO
 		# that start does not bring back who is stopped later
 		$starter orders NODE_STOP for n2 -> ACCEPTED; wait 5s; n2.mode = NODE_MODE_STOPPED

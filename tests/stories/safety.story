@@ -10,7 +10,7 @@ define it comes up: within 500ms g0 on n0; wait 100ms
 define a program in g0 and an address in g1
 	cluster of 3; add group g1 like g0
 	give r0 address=no failovers=0; give r1 group=g1 address=yes deps=[] failovers=0
-	boot all; it comes up
+	boot all; it comes up; n0 runs r1
 define the groups change places
 	configure g2=config.g0 g0=config.g1 g1=config.g2; clear config.g2
 	configure safety_hash=(config.safety_hash+1)

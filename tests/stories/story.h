@@ -5,11 +5,10 @@
 /* What a story needs once it is C (README.md): its world, what the nodes say, and its checks. */
 #include "tests/stories/look.h"
 
-#include <inttypes.h>
-
 static struct world *w;
 static const char *now_at; /* place and text of the sentence that is at work; NULL: all was told */
-static int64_t left_side, right_side; /* of the last comparison */
+/* Of the last comparison. Signed or not, each number of 64 bits is itself in this type. */
+static long double left_side, right_side;
 static bool compared;
 
 /* A new world, in the place of the one before. */
@@ -41,15 +40,14 @@ static inline int end(void **state)
 	}                                                                                \
 	static void story_##line(__attribute__((unused)) void **state)
 
-#define COMPARE(a, operator, b)                                                \
-	(left_side = (int64_t)(a), right_side = (int64_t)(b), compared = true, \
-	 left_side operator right_side)
+#define COMPARE(a, operator, b) \
+	(left_side = (a), right_side = (b), compared = true, left_side operator right_side)
 
 static inline void check(bool is_so, const char *sentence)
 {
 	if (!is_so && compared)
-		fail_msg("not so: %s; compared last: %" PRId64 " with %" PRId64, sentence,
-			 left_side, right_side);
+		fail_msg("not so: %s; compared last: %.0Lf with %.0Lf", sentence, left_side,
+			 right_side);
 	if (!is_so)
 		fail_msg("not so: %s", sentence);
 	compared = false;
