@@ -5,6 +5,7 @@
 /* For the tests of hb/: keys, seeded random vectors, their comparison. Include it after cmocka. */
 
 #include "include/hb.h"
+#include "tests/unit/test.h"
 
 #include <string.h>
 

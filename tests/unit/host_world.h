@@ -6,6 +6,7 @@
 
 #include "agent/host.h"
 #include "agent/queue.h"
+#include "tests/unit/test.h"
 
 #define SAID_MAX 16
 

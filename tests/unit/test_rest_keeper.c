@@ -331,6 +331,18 @@ static bool logged(const char *part)
 	return found;
 }
 
+/* After a test that has failed; its gateways go with it. */
+static int kill_keeper(void **state)
+{
+	(void)state;
+	if (running) {
+		kill(running, SIGKILL);
+		waitpid(running, NULL, 0);
+	}
+	running = 0;
+	return 0;
+}
+
 /* ---- tests ---- */
 
 TEST(serve, NULL, kill_keeper)
@@ -618,18 +630,6 @@ TEST(hanging, NULL, kill_keeper)
 	sd_event_unref(k.event);
 	close(fds[0]);
 	close(fds[1]);
-}
-
-/* After a test that has failed; its gateways go with it. */
-static int kill_keeper(void **state)
-{
-	(void)state;
-	if (running) {
-		kill(running, SIGKILL);
-		waitpid(running, NULL, 0);
-	}
-	running = 0;
-	return 0;
 }
 
 static bool network_of_its_own(void)

@@ -194,6 +194,37 @@ static void wait_until_gone(pid_t pid)
 	assert_true(gone(pid));
 }
 
+static int set_up(void **state)
+{
+	struct fixture *f = calloc(1, sizeof *f);
+
+	if (!f)
+		return -1;
+	strcpy(f->directory, "/tmp/holdfast-store-XXXXXX");
+	f->sim = sim_new();
+	*state = f;
+	return f->sim && mkdtemp(f->directory) ? 0 : -1;
+}
+
+static int tear_down(void **state)
+{
+	struct fixture *f = *state;
+	struct dirent *entry;
+	DIR *directory;
+
+	f->sim->hang = false;
+	store_free(f->store, WAIT_US);
+	directory = opendir(f->directory);
+	while (directory && (entry = readdir(directory)))
+		(void)unlinkat(dirfd(directory), entry->d_name, 0);
+	if (directory)
+		(void)closedir(directory);
+	(void)rmdir(f->directory);
+	(void)munmap(f->sim, sizeof *f->sim);
+	free(f);
+	return 0;
+}
+
 /* ---- states ---- */
 
 TEST(states_survive, set_up, tear_down)
@@ -864,37 +895,6 @@ TEST(death_of_the_agent, set_up, tear_down)
 }
 
 /* ---- */
-
-static int set_up(void **state)
-{
-	struct fixture *f = calloc(1, sizeof *f);
-
-	if (!f)
-		return -1;
-	strcpy(f->directory, "/tmp/holdfast-store-XXXXXX");
-	f->sim = sim_new();
-	*state = f;
-	return f->sim && mkdtemp(f->directory) ? 0 : -1;
-}
-
-static int tear_down(void **state)
-{
-	struct fixture *f = *state;
-	struct dirent *entry;
-	DIR *directory;
-
-	f->sim->hang = false;
-	store_free(f->store, WAIT_US);
-	directory = opendir(f->directory);
-	while (directory && (entry = readdir(directory)))
-		(void)unlinkat(dirfd(directory), entry->d_name, 0);
-	if (directory)
-		(void)closedir(directory);
-	(void)rmdir(f->directory);
-	(void)munmap(f->sim, sizeof *f->sim);
-	free(f);
-	return 0;
-}
 
 int main(void)
 {
