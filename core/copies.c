@@ -7,8 +7,9 @@
  *
  * A volume is given to a node together with its group (`by` in the row). That node promotes its
  * copy, that is, makes it the one in use, and reports which copies have all writes: its "word".
- * The coordinator writes the word into the row (copies_take()); only then may writes go on without
- * a lost copy. If nodes have lost their state, a newer row may exist than any member knows: the row
+ * (`with` names them, `word` counts the reports.) The coordinator writes that into the row
+ * (copies_take()); only when the row is on disks may writes go on without a lost copy (U4a).
+ * If nodes have lost their state, a newer row may exist than any member knows: the row
  * is "in doubt" until a node that remembers is back, all copies turn out to be the same, or an
  * administrator chooses one (copies_promote()).
  *
@@ -361,7 +362,7 @@ static bool take_same(struct core *c, unsigned int v)
 }
 
 /*
- * Gives the volume to the owner of its group, if the group was placed without it: the volume was
+ * Gives the volumes of a group to its owner, if the group was placed without this one: it was
  * added to the configuration later, or its row was in doubt. Only if the owner's copy is complete,
  * no member uses the volume, and the node that had it last is not absent. True if it did.
  */

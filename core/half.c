@@ -151,7 +151,7 @@ ha_time half_listened_at(const struct core *c)
 /* Two that outbid each other wait ever longer, but for the one that goes first. */
 static uint64_t yield_us(const struct core *c, bool first)
 {
-	uint64_t rank = c->self + (first ? 0U : c->cfg.n_nodes);
+	uint64_t rank = c->self - node_mask_first(c->all) + (first ? 0U : c->cfg.n_nodes);
 	uint64_t us = c->disk.yields * rank * 2 * c->disk.took_us, most = c->cfg.disk_timeout_us;
 
 	return us < most ? us : most;

@@ -512,7 +512,8 @@ struct core {
 	uint16_t n_past;
 
 	/* coordinator */
-	bool cold; /* the whole cluster was started: until the first re-affirmation (rule G8) */
+	/* of the view in which the whole cluster was started, until its re-affirmation (G8); 0 */
+	uint64_t cold_epoch;
 	ha_time place_deadline;
 	node_mask proof_said, dark_said, wait_said;
 	struct pending_request queue[REQUESTS_MAX];

@@ -150,7 +150,8 @@ static bool is_warm(struct core *c)
 	if (!own(c)->warm && (!(core_all(c) & ~here) || ha_time_reached(until, c->now))) {
 		core_say(c, EVENT_STARTUP_DONE, NODE_NONE, own(c)->installed.members,
 			 ha_time_since(c->now, c->started));
-		own(c)->warm = c->cold = c->site.cold = true;
+		own(c)->warm = c->site.cold = true;
+		c->cold_epoch = own(c)->installed.epoch;
 	}
 	if (own(c)->warm)
 		return true;
@@ -205,8 +206,9 @@ static void write_owner(struct core *c, uint16_t group, uint8_t owner, uint8_t c
 		c->groups[group].under_way = false;
 		copies_given(c, group, owner);
 	}
-	/* The target outlasts the time without an owner. With a new owner it is dropped, unless a
-	 * command named that very node: then it stays, and prevents a failback (G9). */
+	/* The target outlasts the time without an owner, unless it is the node that loses the group.
+	 * With a new owner it is dropped, unless a command named that very node: then it stays, and
+	 * prevents a failback (G9). */
 	if (owner != row->owner && !row->paused &&
 	    (owner == NODE_NONE ? row->target == row->owner
 				: owner != row->target || cause != CAUSE_ADMIN))
@@ -251,15 +253,16 @@ static uint8_t loss_cause(const struct core *c, uint16_t group)
 
 /*
  * With manual failover, a group that has lost its node waits for a command. A start of the whole
- * cluster (`cold`) ends that wait: the cause becomes an ordinary start (G8).
+ * cluster ends that wait, if the row is from before it: the cause becomes an ordinary start (G8).
  */
 static uint8_t forgive(const struct core *c, uint16_t group, uint8_t cause)
 {
 	bool lost = cause == CAUSE_FAILOVER || cause == CAUSE_FAILURE || cause == CAUSE_MONITOR ||
 		    cause == CAUSE_GATE;
+	bool before = c->intents[group].version.epoch < c->cold_epoch;
 
-	return c->cold && lost && c->cfg.groups[group].failover_manual ? (uint8_t)CAUSE_START
-								       : cause;
+	return before && lost && c->cfg.groups[group].failover_manual ? (uint8_t)CAUSE_START
+								      : cause;
 }
 
 /*
@@ -308,7 +311,7 @@ static void reaffirm(struct core *c)
 			c->node_intents[n].version = intent_next_version(c);
 	operate_reaffirm(c);
 	monitor_reaffirm(c);
-	c->cold = false;
+	c->cold_epoch = 0;
 	intent_changed(c);
 }
 
@@ -384,7 +387,7 @@ static bool take_away(struct core *c, uint16_t group)
 		wait_stop_clear(c, group);
 		return node_mask_has(own(c)->installed.members, owner) && note_halt(c, group);
 	}
-	/* `ordered`: a stop that was asked for; `well`: the group goes, but has not failed */
+	/* `ordered`: a stop that was asked for; `well`: no failure is why the group goes */
 	ordered = !sent && (cause == CAUSE_ADMIN || cause == CAUSE_LEAVE || cause == CAUSE_SITE ||
 			    cause == CAUSE_CHANGE);
 	well = ordered || sent || cause == CAUSE_TOGETHER || cause == CAUSE_GATE;
@@ -644,8 +647,6 @@ void place_step(struct core *c)
 	if (!is_coordinator(c) || !core_settled(c, c->self) ||
 	    alone_is_overtaken(c, &own(c)->installed)) {
 		c->reaffirmed = c->reaffirmed && is_coordinator(c);
-		/* under another coordinator the start of the cluster is over (G8) */
-		c->cold = c->cold && (is_coordinator(c) || !own(c)->installed.epoch);
 		forget_ways(c);
 		return;
 	}
