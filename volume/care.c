@@ -215,7 +215,8 @@ static void end_step(struct care *v)
 		v->copy.moved = true;
 	if (v->obeys) {
 		care_answer(v->agent, v->order.number, good ? "" : why);
-		v->order.number = 0;
+		v->order = v->let_go;
+		v->let_go.number = 0;
 		v->obeys = false;
 		return;
 	}
@@ -283,7 +284,7 @@ static void begin(struct care *v, enum step step)
 		return;
 	}
 	v->doing = step;
-	v->copy.busy = true;
+	v->copy.busy = step != STEP_LIST;
 	v->link_moved = v->pair_moved = v->pair_changed = v->gives_way = false;
 	if (step == STEP_UP)
 		v->begins = v->copy.settings.moved;
@@ -351,7 +352,10 @@ static bool is_urgent(enum step step)
 /* Rule U9c: LVM looks at all disks of the machine, and any of them may hang. */
 static void make_way(struct care *v)
 {
-	if (v->doing != STEP_LIST || v->gives_way || !is_urgent(allowed(v, plan_next(&v->copy))))
+	bool stops = ordered(v) == STEP_LET_GO || v->let_go.number;
+
+	if (v->doing != STEP_LIST || v->gives_way ||
+	    !(stops || is_urgent(allowed(v, plan_next(&v->copy)))))
 		return;
 	v->gives_way = true;
 	proc_watch_kill(&v->child);
@@ -495,6 +499,10 @@ void care_order(struct care *v, const struct volume_order *order)
 		v->copy.drbd.split = false;
 		forgive(&v->retry);
 		care_answer(v->agent, order->number, "");
+	} else if (order->what != VOLUME_LET_GO && v->copy.drbd.promoted && v->copy.drbd.frozen) {
+		care_answer(v->agent, order->number, "writes to it wait just now: try again");
+	} else if (order->what == VOLUME_LET_GO && v->order.number && !v->let_go.number) {
+		v->let_go = *order; /* it is not given twice */
 	} else if (v->order.number) {
 		care_answer(v->agent, order->number, "busy with it: try again");
 	} else {

@@ -46,9 +46,10 @@ struct care {
 	struct retry retry, pair_retry; /* of what plan_next() and plan_pair() say */
 	ha_time made_at;		/* end of the last STEP_UP */
 	char problem[PROC_TEXT_SIZE], pair_problem[PROC_TEXT_SIZE];
-	struct volume_order order; /* number 0: none */
-	bool obeys;		   /* the step is what it orders */
-	ha_time asked_at;	   /* while something is copied */
+	struct volume_order order;  /* number 0: none */
+	struct volume_order let_go; /* has come meanwhile, and is next; number 0: none has */
+	bool obeys;		    /* the step is what it orders */
+	ha_time asked_at;	    /* while something is copied */
 	struct progress progress, pair_progress;
 	ha_time counted_at; /* room and snapshots */
 	ha_time looked_at;  /* whether a stop has left something */

@@ -72,6 +72,13 @@ static bool needs_lock(const char *action)
 	return true;
 }
 
+/* It is done so that writes that wait go on, or end. */
+static bool thaws(const char *action)
+{
+	return strcmp(action, "cut") == 0 || strcmp(action, "go-on") == 0 ||
+	       strcmp(action, "let-go") == 0;
+}
+
 static int act(struct work *w, const char *action, const struct arguments *a)
 {
 	if (strcmp(action, "start") == 0)
@@ -119,7 +126,12 @@ static void extend_path(void)
 static int work_on(const char *action, const struct arguments *a)
 {
 	struct volume volume;
-	struct work w = {.v = &volume, .lock = -1, .force = a->how.force, .path = a->path};
+	struct work w = {.v = &volume,
+			 .lock = -1,
+			 .io_lock = -1,
+			 .thaws = thaws(action),
+			 .force = a->how.force,
+			 .path = a->path};
 	int r = read_volume(action, a, &volume);
 
 	extend_path();

@@ -234,7 +234,7 @@ bool volume_stops(const struct volume *v)
 bool volume_is_left(const char *folder, uint32_t id)
 {
 	struct volume v = {0};
-	struct work w = {.v = &v, .lock = -1};
+	struct work w = {.v = &v, .lock = -1, .io_lock = -1};
 	bool left;
 
 	(void)snprintf(v.id, sizeof v.id, "%" PRIu32, id);
@@ -252,6 +252,8 @@ void volume_forget(const struct volume *v)
 	find_pair(v, path);
 	(void)unlink(path);
 	find_path(v, path);
+	(void)unlink(path);
+	(void)snprintf(path, sizeof path, "%s/%s.io-lock", v->folder, v->id);
 	(void)unlink(path);
 	(void)snprintf(path, sizeof path, "%s/%s.lock", v->folder, v->id);
 	(void)unlink(path);

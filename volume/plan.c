@@ -117,10 +117,10 @@ static enum step care_for(const struct copy *c)
 		return step;
 	if (d->promoted && d->frozen) /* leave to go on is near, and LVM takes its time (U9c) */
 		return STEP_NONE;
+	if (!c->counted) /* first: if LVM hangs, then in the step that can be ended */
+		return STEP_LIST;
 	if (is_too_small(c))
 		return STEP_GROW;
-	if (!c->counted)
-		return STEP_LIST;
 	return c->kept && d->resync == RESYNC_SAME && d->disk == DISK_NEWEST ? STEP_UNSNAP
 									     : STEP_NONE;
 }

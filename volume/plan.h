@@ -68,7 +68,7 @@ struct copy {
 	bool listed; /* the agent still tells of it, */
 	bool named;  /* and has done so in the settings that are coming in */
 	struct drbd drbd;
-	bool busy;	/* a step is being done */
+	bool busy;	/* a step is being done that may change something */
 	bool seen;	/* STEP_ASK has ended once, */
 	bool asked;	/* and since the last change of its connection */
 	bool counted;	/* STEP_LIST has told all */

@@ -29,6 +29,8 @@ static bool list(struct work *w, const char *)
 
 	if (lvm_room(w, &bytes, &left))
 		(void)printf("room %" PRIu64 " %" PRIu64 "\n", bytes, left);
+	else if (w->hung)
+		return work_fail(w, "LVM does not answer");
 	return lvm_list(w);
 }
 

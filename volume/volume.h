@@ -71,6 +71,11 @@ struct work {
 	/* The lock is the standard input of each program: who takes it next knows that none of an
 	 * earlier one, which may have been killed, is still at work in the kernel. */
 	int lock;
+	/* In its place for programs that may wait for the volume's writes. Who ends that wait
+	 * (`thaws`) does not take this one, or each would wait for the other (rule U9c). */
+	int io_lock;
+	bool thaws;
+	bool hung;		    /* the last program was ended by its time limit */
 	bool force;		    /* also if something is lost by it */
 	const char *path;	    /* where a snapshot is to be mounted; NULL: it is not */
 	char why[PROC_TEXT_SIZE];   /* of the last failure: a sentence for people */

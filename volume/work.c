@@ -32,31 +32,44 @@ bool work_fail(struct work *w, const char *format, ...)
 	return false;
 }
 
-bool work_begin(struct work *w, uint64_t limit_us)
+static bool take_lock(struct work *w, const char *kind, ha_time until, int *ret)
 {
 	const struct timespec pause = {.tv_nsec = TRY_NS};
-	ha_time until = ha_time_add(clock_boot(), limit_us);
+	_cleanup_close_ int fd = -1;
 	char path[PATH_MAX];
 
-	(void)snprintf(path, sizeof path, "%s/%s.lock", w->v->folder, w->v->id);
-	w->lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (w->lock < 0)
+	(void)snprintf(path, sizeof path, "%s/%s.%s", w->v->folder, w->v->id, kind);
+	fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (fd < 0)
 		return work_fail(w, "cannot open %.48s: %.32s", path, strerror(errno));
-	while (flock(w->lock, LOCK_EX | LOCK_NB) < 0) {
-		if (ha_time_reached(until, clock_boot())) {
-			work_end(w);
+	while (flock(fd, LOCK_EX | LOCK_NB) < 0) {
+		if (ha_time_reached(until, clock_boot()))
 			return work_fail(w, "an earlier command for it hangs in the kernel");
-		}
 		(void)nanosleep(&pause, NULL);
 	}
+	*ret = TAKE_FD(fd);
 	return true;
+}
+
+/* In this order: who waits for a program that hangs keeps nobody from letting writes go on. */
+bool work_begin(struct work *w, uint64_t limit_us)
+{
+	ha_time until = ha_time_add(clock_boot(), limit_us);
+
+	if ((w->thaws || take_lock(w, "io-lock", until, &w->io_lock)) &&
+	    take_lock(w, "lock", until, &w->lock))
+		return true;
+	work_end(w);
+	return false;
 }
 
 void work_end(struct work *w)
 {
 	if (w->lock >= 0)
 		(void)close(w->lock);
-	w->lock = -1;
+	if (w->io_lock >= 0)
+		(void)close(w->io_lock);
+	w->lock = w->io_lock = -1;
 }
 
 static bool is_lvm(const char *program)
@@ -64,12 +77,20 @@ static bool is_lvm(const char *program)
 	return strncmp(program, "lv", 2) == 0 || strncmp(program, "vg", 2) == 0;
 }
 
-/* What hangs in the kernel keeps the volume's lock, unless it can change nothing (rule U9c). */
+static bool only_looks(const char *program)
+{
+	return strcmp(program, "lvs") == 0 || strcmp(program, "vgs") == 0;
+}
+
+/* What a program keeps for as long as it hangs in the kernel (rule U9c); 0: nothing. */
 static int lock_for(const struct work *w, const char *program)
 {
-	bool looks = strcmp(program, "lvs") == 0 || strcmp(program, "vgs") == 0;
+	bool on_top =
+		w->v->between || strcmp(program, "dd") == 0 || strcmp(program, "dmsetup") == 0;
 
-	return w->lock > 0 && !looks ? w->lock : 0;
+	if (only_looks(program) || w->lock < 0)
+		return 0;
+	return on_top && !w->thaws ? w->io_lock : w->lock;
 }
 
 /* drbd-utils 9 begin this one for each command to a module 8.4, which takes as long again. */
@@ -100,7 +121,9 @@ int work_run(struct work *w, uint64_t limit_us, const char *const argv[])
 					     .name = "drbd",
 					     .input = lock_for(w, argv[0]),
 					     .limit_us = limit_us};
-	struct proc_output output = {.data = w->said, .size = sizeof w->said - 1};
+	/* LVM warns of much, also of our filter if it has a devices file: that is no answer */
+	struct proc_output output = {
+		.errors_lost = only_looks(argv[0]), .data = w->said, .size = sizeof w->said - 1};
 	int r;
 
 	for (; n < ARGUMENTS && argv[n]; n++)
@@ -112,6 +135,7 @@ int work_run(struct work *w, uint64_t limit_us, const char *const argv[])
 	words[n] = NULL;
 	r = proc_run(&program, &output);
 	w->said[output.n] = '\0';
+	w->hung = r == -ETIME;
 	return r;
 }
 
@@ -142,5 +166,7 @@ bool work_do(struct work *w, const char *what, const char *const argv[])
 		return work_fail(w, "%s is not installed", argv[0]);
 	if (r == -ETIME)
 		return work_fail(w, "%s: %s hangs", what, argv[0]);
+	if (only_looks(argv[0]))
+		return work_fail(w, "%s: %s fails", what, argv[0]);
 	return work_fail(w, "%s: %.60s", what, reason_in(w->said));
 }

@@ -46,6 +46,7 @@ class Node:
         self.free = 512 << 20  # of the volume group
         self.count, self.trouble = 0, None  # commands until now; (how, which of them)
         self.disk_hangs = False  # one that has nothing to do with volumes
+        self.hangs = None  # a program that always does
         self.log = []
         os.makedirs(f'{self.folder}/mapper')
         os.makedirs(f'{self.folder}/holdfast')
@@ -219,6 +220,8 @@ class Standin:
             if tool == 'drbdsetup' and argv[0] == 'events2':
                 self.events(node, argv, connection)
                 return
+            if tool in ('lvs', 'vgs'):
+                say(connection, 2, '  WARNING: what LVM says besides is no answer.\n')
             status, text = self.run(node, tool, argv)
             say(connection, 2 if status else 1, text + '\n' if text else '')
             connection.sendall(bytes([0, status]))
@@ -228,7 +231,7 @@ class Standin:
         node.count += 1
         node.log.append((tool, *argv))
         how = node.trouble[0] if node.trouble and node.trouble[1] == node.count else ''
-        if how == 'hang' or tool in ('lvs', 'vgs') and (node.disk_hangs or reads_frozen(node, argv)):
+        if how == 'hang' or tool == node.hangs or tool in ('lvs', 'vgs') and (node.disk_hangs or reads_frozen(node, argv)):
             time.sleep(1000)
         if how == 'fail':
             return 20, f'{tool}: it was told to fail'
