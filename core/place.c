@@ -206,8 +206,8 @@ static void write_owner(struct core *c, uint16_t group, uint8_t owner, uint8_t c
 		c->groups[group].under_way = false;
 		copies_given(c, group, owner);
 	}
-	/* The target outlasts the time without an owner, unless it is the node that loses the group.
-	 * With a new owner it is dropped, unless a command named that very node: then it stays, and
+	/* The target outlasts the time without an owner, unless it is the former owner. With a
+	 * new owner it is dropped, unless a command named that very node: then it stays, and
 	 * prevents a failback (G9). */
 	if (owner != row->owner && !row->paused &&
 	    (owner == NODE_NONE ? row->target == row->owner

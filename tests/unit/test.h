@@ -10,8 +10,8 @@
 #include <cmocka.h>
 
 /*
- * TEST(name) { ... }, or TEST(name, setup, teardown) { ... } with what `setup` has left in `*state`.
- * Tests run in the order in which they stand.
+ * TEST(name) { ... }, or TEST(name, setup, teardown) { ... } with what `setup` has left in
+ * `*state`. Tests run in the order in which they stand.
  */
 #define TEST(what, ...)                                                                \
 	static void test_##what(void **state);                                         \

@@ -244,7 +244,7 @@ TEST(same_number_and_time)
 	world_free(w);
 }
 
-/* A copy of the machine that holds the quorum disk, with its state: it must not take the vote from him. */
+/* A copy of the machine that holds the quorum disk, with its state, must not take the vote. */
 TEST(copy_of_the_holder)
 {
 	struct world *w = world_new(2, 0);
