@@ -5,7 +5,7 @@
 /*
  * The daemon's own state and the calls between its files: start.c builds it, loop.c waits for
  * descriptors and the one timer, step.c feeds the core and carries out its actions, resource.c
- * drives floating IPs and programs, record.c keeps events, ctl*.c answers clients.
+ * drives floating IPs and programs, record.c keeps events, api/ answers clients.
  */
 
 #include "agent/api/api.h"
@@ -56,9 +56,9 @@ struct agent {
 	struct resume *resume;		   /* NULL: nothing is left for a successor */
 	bool resumed;			   /* goes on where a killed agent was, */
 	bool replaces;			   /* which had ended for this one */
-	char not_resumed[EVENT_TEXT_SIZE]; /* why not, although one was */
-	bool stays_stopped;		   /* that one was on a node that an order had stopped */
-	bool comes_back;		   /* it waited only for another configuration */
+	char not_resumed[EVENT_TEXT_SIZE]; /* why not, although one was killed */
+	bool stays_stopped;		   /* an order had stopped the node before */
+	bool comes_back;		   /* it ends only for another configuration */
 	struct monitors *monitors;
 	struct stages stages;
 	struct roles roles;
@@ -97,7 +97,7 @@ struct agent {
 	ha_time look_at;   /* at this time; ZERO: they just were */
 	ha_time armed;	   /* when to wake up */
 	ha_time others_at; /* the same for all but the core */
-	ha_time whole_at;  /* then all look again */
+	ha_time whole_at;  /* from then on a turn is no short one */
 	ha_time house_at;  /* next housekeeping */
 	ha_time watchdog_at;
 	uint64_t watchdog_us; /* 0: the service manager does not want pings */
@@ -106,7 +106,7 @@ struct agent {
 	bool leaving;
 	bool left; /* in good order */
 	ha_time leave_deadline;
-	bool leaves_last; /* it held nothing when that was set: it waits for others */
+	bool leaves_last; /* it held nothing when the deadline was set: it waits for others */
 
 	struct api api; /* what clients ask for */
 	struct warnings warnings;
@@ -157,7 +157,7 @@ int resource_new(struct agent *agent);
 void resource_action(struct agent *agent, const struct core_action *action);
 /* Adds the floating IPs that were started since, all together. */
 void resource_add_addresses(struct agent *agent);
-/* Those that are online, and have a check of their own, are checked from now on, the others not. */
+/* Resources with a check of their own are checked from now on if they are online, else not. */
 void resource_watch(struct agent *agent);
 /* Tells the core what runs here, and what of it should not, or does not any more (rule G22). */
 void resource_look(struct agent *agent);
@@ -168,7 +168,7 @@ void resource_look_aside(struct agent *agent);
 /* After a change from another configuration: what is new, or another thing now, may run already.
  * That is often why it was configured (rule G22). */
 void resource_look_new(struct agent *agent, const struct config *old);
-/* The same after a killed agent, with its addresses. */
+/* resource_look() after a killed agent, whose floating IPs are taken over. */
 void resource_resume(struct agent *agent);
 
 #endif

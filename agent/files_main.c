@@ -52,7 +52,7 @@ static int fail(const char *format, ...)
 	va_start(ap, format);
 	(void)vsnprintf(text, sizeof text, format, ap);
 	va_end(ap);
-	(void)answer(text, strlen(text)); /* then the exit code has to do */
+	(void)answer(text, strlen(text)); /* if that fails, the exit code has to do */
 	return 1;
 }
 
@@ -63,7 +63,7 @@ static int join(char out[PATH_MAX], const char *directory, const char *name)
 
 /* ---- keep, forget ---- */
 
-/* Rule C8: with the new settings, from here. */
+/* Rule C8: tries arbiters, etcd and quorum disk with the new settings, from this node. */
 static void try_deciders(const struct config *config, unsigned int deciders,
 			 struct config_report *report)
 {
@@ -98,7 +98,7 @@ static char *look_around(const char *text, unsigned int deciders)
 	if (!out)
 		return NULL;
 	if (report && config_load_text("the new file", text, &config, report) >= 0) {
-		memset(report, 0, sizeof *report); /* the agent has said those itself */
+		memset(report, 0, sizeof *report); /* the agent has reported the text's problems */
 		try_deciders(config, deciders, report);
 		if (!(deciders & DECIDER_DISK))
 			config_check_quorum_device(config, report);
@@ -191,7 +191,8 @@ static int write_managed(const char *directory, const char *text)
 	return r < 0 || !*managed ? r : file_put(path, managed, strlen(managed), NULL);
 }
 
-/* Somebody may have changed the rest of the file, and not applied it yet. */
+/* The file at `path` with the part of `text` that agents write. Somebody may have changed the rest
+ * of the file, and not applied it yet. */
 static char *beside_people(const char *path, const char *text)
 {
 	_cleanup_free_ char *file = NULL;

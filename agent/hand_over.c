@@ -27,7 +27,7 @@ static bool is_agent(pid_t pid)
 	return readlink(path, program, sizeof program - 1) > 0 && strstr(program, "/holdfastd");
 }
 
-/* Until it has ended: while something starts or stops there it does not. */
+/* Asks the agent to end until it has: it ignores the signal while something starts or stops. */
 static int ask(pid_t pid, ha_time limit)
 {
 	_cleanup_close_ int fd = pidfd_open(pid, 0);
@@ -68,7 +68,7 @@ static enum next await_next(const char *run_directory, const struct resume_left 
 	return NEXT_NONE;
 }
 
-/* Whoever reads a file that was edited begins anew, and the groups with it. */
+/* No hand-over if the file was edited: the next agent would begin anew, and the groups with it. */
 static int hand_over(const char *run_directory, uint64_t config)
 {
 	struct resume_left former = {0};

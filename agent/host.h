@@ -37,7 +37,7 @@ enum agent_priority {
 struct host {
 	struct config *config; /* in force */
 	struct config *former; /* stays until the next change, for who forgot the above */
-	const char *text;      /* the same as it reads in its file */
+	const char *text;      /* `config` as it reads in its file */
 	uint8_t self;	       /* this node */
 	struct core *core;     /* to be asked; NULL: it has not begun */
 	sd_event *event;
@@ -45,10 +45,10 @@ struct host {
 
 	/* Keeps an event, and tells journal, clients and peers of it at the end of the turn. */
 	void (*record)(struct host *host, const struct event *event);
-	/* Does that at once, while there is somebody to write it down. */
+	/* Tells of the kept events at once, while there is somebody to write them down. */
 	void (*publish)(struct host *host);
-	/* For the core, stepped with it before the loop waits again. The text is copied; what else
-	 * it points to must be there until then. */
+	/* Queues an event for the core, which is stepped with it before the loop waits again. The
+	 * text is copied; what else the event points to must be there until then. */
 	void (*post)(struct host *host, const struct core_event *event);
 	/* Handlers that are called by the event loop itself call this after they have posted: it
 	 * steps what is queued, unless the turn that they are part of does it anyway. */
@@ -58,7 +58,7 @@ struct host {
 		__attribute__((format(printf, 2, 3)));
 };
 
-/* Another configuration is in force, which it takes over. */
+/* `config` is in force from now on, and belongs to the host. */
 void host_take_config(struct host *host, struct config *config);
 
 /* An event of this node and about it, to be filled in. */

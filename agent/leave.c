@@ -23,7 +23,7 @@ static uint64_t alone_us(const struct config *config, uint16_t group)
 	return sum_us;
 }
 
-/* How long it waits until it begins to stop (rule G13). */
+/* How long `group` waits for others until it begins to stop (rule G13). */
 static uint64_t wait_us(const struct config *config, uint16_t group, const uint64_t *limits_us)
 {
 	const struct group_config *g = &config->groups[group];

@@ -11,7 +11,7 @@
 #include <string.h>
 
 /* A group that does not start by itself may still be served by another cluster on this node, which
- * goes on (rule G24). Ours are found by their mark, or by this list where there are no marks. */
+ * goes on (rule G24). Our addresses are found by their mark, or without marks by this list. */
 static size_t list_addresses(struct net *net, const struct config *config,
 			     struct net_fip_config *list)
 {

@@ -9,7 +9,7 @@
  * and then begins the kernel path, which has hidden the addresses meanwhile (rule K12). -errno.
  */
 _must_check_ int leftover_find(struct agent *agent);
-/* Takes down those that are not looked after. */
+/* Takes down the floating IPs that this agent does not look after. */
 void leftover_clean(struct agent *agent);
 
 /* `holdfastd --kernel-detach`: takes the kernel support off all interfaces. The exit code. */

@@ -34,8 +34,8 @@ int agent_exit_code(int error)
 	}
 }
 
-/* A file that people have put there without what agents write, or with an old version of it, takes
- * nothing of it back: the rows of volumes would be lost with it. */
+/* Joins in what agents wrote last. A file that people have put there without that part, or with an
+ * old one, must not take it back: the rows of volumes would be lost. */
 static int join_managed(const char *path, struct config **config, struct config_report *report,
 			char **text)
 {

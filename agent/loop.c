@@ -256,7 +256,7 @@ static void serve_timers(struct agent *agent, ha_time now)
 	check_leave(agent, now);
 }
 
-/* Of all but the core. */
+/* The earliest deadline of all modules but the core. */
 static ha_time others_deadline(const struct agent *agent)
 {
 	ha_time t = net_deadline(agent->net);
@@ -327,7 +327,7 @@ static void turn_begin(struct agent *agent)
 		serve_timers(agent, clock_boot());
 }
 
-/* Each of many nodes would wake this one with each beat: while nothing happens, they are read
+/* Each of many nodes would wake this one with each beat: while nothing happens, the beats are read
  * together. */
 static void choose_wakes(struct agent *agent)
 {
@@ -467,7 +467,7 @@ static int on_reload(sd_event_source *, const struct signalfd_siginfo *, void *u
 
 /* ---- life cycle ---- */
 
-/* The loop owns it from now on. `r`: of the call that made it. */
+/* The event loop owns `source` from now on. `r`: the result of the call that made it. */
 static int give_source(int r, sd_event_source *source, int64_t priority)
 {
 	if (r < 0)

@@ -25,7 +25,7 @@ void record_life(struct records *r, uint64_t incarnation)
 		r->own_number = STORE_NUMBERS_PER_RUN * incarnation;
 }
 
-/* Nothing that the cluster does depends on it, but times in journals and events jump. */
+/* Reports a step of the wall clock: nothing in the cluster depends on it, but logged times jump. */
 static void look_at_clock(struct records *r)
 {
 	int64_t ahead = (int64_t)clock_wall_us() - (int64_t)clock_boot().us;
@@ -167,7 +167,7 @@ static const struct event_record *journal_next(void *userdata, uint8_t origin, u
 	return record;
 }
 
-/* A copy tells how long ago it was: on whatever clock it comes to, that is the right moment. */
+/* A copy for a peer carries the event's age, which gives the right moment on the peer's clock. */
 static void journal_leave(void *userdata, struct event_record *copy)
 {
 	const struct records *r = userdata;

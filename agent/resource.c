@@ -171,8 +171,8 @@ static bool is_listed(const struct agent *agent, uint16_t group)
 	return memchr(g->nodes, agent->host.self, g->n_nodes) != NULL;
 }
 
-/* What is neither is stopped by the core's next step. A look at an address puts it back: only one
- * that is to be here is looked at. */
+/* Rule G22: what runs here and should not is stopped by the core's next step. A look at an address
+ * puts it back: only one that is to be here is looked at. */
 void resource_look(struct agent *agent)
 {
 	const struct config *config = agent->host.config;
@@ -230,7 +230,7 @@ void resource_look_new(struct agent *agent, const struct config *old)
 		    is_listed(agent, config->resources[i].group) &&
 		    config_fate(config, old, i) != CONFIG_KEEPS)
 			resources_look(agent->resources, i);
-	resource_look_aside(agent); /* they have other indexes now */
+	resource_look_aside(agent); /* resources have other indexes now */
 }
 
 void resource_resume(struct agent *agent)
@@ -260,8 +260,8 @@ void resource_action(struct agent *agent, const struct core_action *action)
 		resources_action(agent->resources, action);
 }
 
-/* The same goes for hundreds of addresses. Those that are left are stopped by the core, or added
- * after the step in which it hears that its lease goes on. */
+/* The lease may end while hundreds of addresses are added. Those that are left are stopped by the
+ * core, or added after the step in which it hears that its lease goes on. */
 void resource_add_addresses(struct agent *agent)
 {
 	ha_time now = clock_boot();

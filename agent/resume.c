@@ -21,8 +21,8 @@
 #define FORM_MAX  (64U << 20)
 #define TIMES_MAX 3 /* so many successors in a row */
 #define TIMES_US  (600 * USEC_PER_SEC)
-/* Of what the core's fields mean, where their names do not tell: a core of another one is not gone
- * on with. A new field must mean with 0 what was so without it. */
+/* The version of what the core's fields mean, where their names do not tell: no agent goes on with
+ * a core of another version. A new field must mean with 0 what was so without it. */
 #define MEANING 1
 
 enum life {
@@ -36,8 +36,8 @@ struct head {
 	uint64_t magic, meaning, boot;
 	uint64_t core_size, types_size, types; /* the last one is a hash */
 	uint64_t kernel;		       /* hb_kernel_form() */
-	uint64_t config;		       /* hash of the one in force */
-	uint64_t lease_number;		       /* of the one that the kernel was told of */
+	uint64_t config;		       /* hash of the configuration in force */
+	uint64_t lease_number;		       /* of the lease that the kernel was told of */
 	ha_time lease_until;
 	ha_time times[TIMES_MAX]; /* when successors went on; the oldest is next */
 	uint32_t next;
@@ -64,7 +64,7 @@ static struct {
 
 /* ---- who may go on ---- */
 
-/* What this build writes there. */
+/* The fields of the head that depend on the build. */
 static struct head head_of_build(void)
 {
 	const struct layout *core = &layout_of_core;
@@ -94,7 +94,7 @@ static bool too_often(const struct head *head)
 	return oldest.us && ha_time_since(clock_boot(), oldest) < TIMES_US;
 }
 
-/* NULL: nothing speaks against it; "": nobody was killed. */
+/* refusal(): why no agent can go on with this memory. NULL: one can; "": nobody was killed. */
 static const char other_version[] =
 	"this version of holdfastd cannot go on where the former one was";
 
@@ -390,8 +390,8 @@ void resume_note_lease(struct resume *resume, uint64_t number, ha_time until, bo
 
 /* ---- holdfastd --cleanup ---- */
 
-/* By what systemd tells of the end (systemd.exec(5)): only after these it starts another agent that
- * can go on. Whoever calls by hand wants it clean. */
+/* By what systemd tells of the end (systemd.exec(5)): only after a kill it starts another agent
+ * that can go on. Whoever runs --cleanup by hand wants the addresses gone. */
 static bool was_killed(void)
 {
 	const char *result = getenv("SERVICE_RESULT");
@@ -399,7 +399,7 @@ static bool was_killed(void)
 	return result && (strcmp(result, "signal") == 0 || strcmp(result, "oom-kill") == 0);
 }
 
-/* As resume_open() would find it. */
+/* Reads the head as resume_open() would find it. */
 static bool look(int fd, struct head *ret)
 {
 	if (!read_all(fd, ret, sizeof *ret, 0))
@@ -427,7 +427,7 @@ const char *resume_look(const char *run_directory, struct resume_left *ret)
 		*ret = (struct resume_left){0}; /* nobody knows where its numbers are */
 		return other_version;
 	}
-	head.locked = 0; /* it works */
+	head.locked = 0; /* that agent lives: its lock is no damage */
 	*ret = (struct resume_left){.pid = head.pid,
 				    .config = head.config,
 				    .successors = head.next,

@@ -35,10 +35,10 @@ struct resume_lease {
  */
 _must_check_ const char *resume_begin(struct resume *resume, const struct core_config *config,
 				      const struct durable_state *state, struct resume_lease *ret);
-/* After that: its core. */
+/* After resume_begin() has returned NULL: the core of the killed agent. */
 struct core *resume_go_on(struct resume *resume);
-/* `core`, in the place of `former`: where it is from now on, to be left behind. `config`: the hash
- * of its configuration. */
+/* Moves `core` into the file, in the place of `former`, and returns where it is from now on.
+ * `config`: the hash of its configuration. */
 struct core *resume_place(struct resume *resume, struct core *former, struct core *core,
 			  uint64_t config);
 /* This agent ends as if it was killed, for one of another build. To be called between two steps.
@@ -56,7 +56,7 @@ void resume_note_stopped(struct resume *resume, enum resume_stopped stopped);
 bool resume_was_stopped(const struct resume *resume);
 /* This agent ends by itself: nothing is left behind. */
 void resume_end(struct resume *resume);
-/* With the core that is there. */
+/* Frees `core` too. */
 struct resume *resume_free(struct resume *resume, struct core *core);
 
 /* Around each call that changes the core: who dies in between leaves nothing to go on with. */

@@ -15,7 +15,7 @@ static const char *const words[ROLE_COUNT_] = {"", "standby", "online", "unavail
 
 /* ---- what it is ---- */
 
-/* Nothing of it runs here. *ret_stuck: something did not stop. */
+/* Nothing of `group` runs here. *ret_stuck: something did not stop. */
 static bool is_idle(const struct host *host, uint16_t group, bool *ret_stuck)
 {
 	bool idle = true;
@@ -31,7 +31,7 @@ static bool is_idle(const struct host *host, uint16_t group, bool *ret_stuck)
 	return idle;
 }
 
-/* UNKNOWN: on its way from one to another. */
+/* What this node is to `group` now. UNKNOWN: on its way from one role to another. */
 static enum role look(const struct host *host, uint16_t group, struct role_change *change)
 {
 	struct core_group_info info;
@@ -181,7 +181,7 @@ void roles_update(struct roles *roles)
 		if (!config->groups[g].notify || !is_listed(roles->host, &config->groups[g]))
 			continue;
 		change.to = (uint8_t)look(roles->host, g, &change);
-		/* before it was in the cluster it is nothing yet */
+		/* a node that was not in the cluster yet has no role to tell */
 		if (change.to == ROLE_UNKNOWN || change.to == role->role ||
 		    (role->role == ROLE_UNKNOWN && strcmp(change.reason, "no-quorum") == 0))
 			continue;

@@ -14,7 +14,7 @@
 
 /* ---- verdicts ---- */
 
-/* Of a resource's own check. */
+/* A verdict of a resource's own check, not of a configured monitor. */
 static void resource_verdict(struct host *host, uint16_t resource, uint8_t status, const char *text)
 {
 	struct event event = host_event(host, EVENT_RESOURCE_CHECK);

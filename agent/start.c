@@ -343,7 +343,7 @@ static void block_signals(void)
 	(void)signal(SIGPIPE, SIG_IGN);
 }
 
-/* Rule K16. False: this is a cold start. */
+/* Goes on with the core of a killed agent (rule K16). False: this is a cold start. */
 static bool go_on(struct agent *agent, const struct core_config *config,
 		  const struct durable_state *state)
 {
@@ -369,7 +369,7 @@ static bool go_on(struct agent *agent, const struct core_config *config,
 	return true;
 }
 
-/* Where a killed agent was, or anew. */
+/* Begins with a core: where a killed agent was, or anew. */
 static int begin(struct agent *agent, const struct durable_state *state)
 {
 	_cleanup_free_ struct core_config *config = calloc(1, sizeof *config);
@@ -380,7 +380,7 @@ static int begin(struct agent *agent, const struct durable_state *state)
 		return -ENOMEM;
 	config_to_core(agent->host.config, agent->host.self, config);
 	config->config_generation = agent->apply->generation;
-	config->kernel = true; /* without it nothing goes on */
+	config->kernel = true; /* no core is resumed without the kernel path */
 	agent->resume = resume_open(agent->host.config->run_directory);
 	agent->resumed = go_on(agent, config, state);
 	r = agent->resumed ? 0 : leftover_find(agent);
@@ -442,7 +442,7 @@ static int start(struct agent *agent)
 		r = begin(agent, first ? NULL : state);
 	if (r >= 0)
 		r = loop_init(agent);
-	/* the last that may fail: a start that ends here would leave it ticking */
+	/* the last step that may fail: a later failure would leave the watchdog ticking */
 	if (r >= 0)
 		r = watchdog_start(&agent->watchdog);
 	if (r < 0)
@@ -465,7 +465,7 @@ static void warn(struct host *host, const char *format, ...)
 	va_end(ap);
 }
 
-/* Modules that need no more to begin with. */
+/* Hands the host to the modules that need no more than that to begin with. */
 static void give_host(struct agent *agent)
 {
 	struct host *host = &agent->host;

@@ -37,7 +37,7 @@ static void post(struct host *host, const struct core_event *event)
 static void heard(const struct event_record *record, void *userdata)
 {
 	struct agent *agent = userdata;
-	/* That of another node may count by another configuration. */
+	/* An event of another node may have the indexes of another configuration. */
 	struct event event = names_now(record, agent->host.config);
 
 	obstacles_note(&agent->obstacles, &event);
@@ -105,7 +105,7 @@ static void note_event(struct agent *agent, const struct event *event)
 		agent->peers_changed = true;
 	if (event->id >= EVENT_RESOURCE_STARTING && event->id <= EVENT_RESOURCE_LOST)
 		agent->resources_changed = true;
-	/* both may have served, each its side: clients of the other come back at once (A8) */
+	/* both nodes may have served, each its side: the other's clients come back at once (A8) */
 	if (event->id == EVENT_NODE_HEARD && config_has_arbiter(agent->host.config))
 		net_announce(agent->net, clock_boot());
 	if (event->id == EVENT_LINK_UP || event->id == EVENT_LINK_DOWN)
@@ -181,7 +181,8 @@ static void tell_answer(struct api *api, const struct core_action *action)
 	trials_answered(api, action->answer.token, action->answer.code);
 }
 
-/* Of what runs on all nodes the others know nothing (rule G45): it is stopped last. */
+/* A node that has left ends when its instances have stopped. Of those, which run on all nodes, the
+ * others know nothing (rule G45): they are stopped last. */
 static void end_left(struct agent *agent)
 {
 	if (agent->left && !resources_have_instances(agent->resources))

@@ -49,8 +49,8 @@ static int add_timer(struct agent *agent)
 /* ---- heartbeats ---- */
 
 /*
- * They come before all else. Returns when the event loop may have something to do: at once if it
- * `has` already.
+ * Heartbeats come before all else. Returns when the event loop may have something to do: at once if
+ * it `has` already.
  */
 static int serve_beats(struct agent *agent, bool has)
 {

@@ -32,7 +32,7 @@ static int add(struct order *order, struct config *config)
 	return 0;
 }
 
-/* Volumes may keep its number: nothing else ever has it. */
+/* Volumes may keep the id of a removed account: nothing else ever gets that id. */
 static int drop(struct order *order, struct config *config)
 {
 	json_int_t id = json_integer_value(json_object_get(order->parameters, "id"));

@@ -23,7 +23,7 @@
 
 /* ---- what sites tell each other ---- */
 
-/* A volume of a group that only the active site runs is still given away (rule Z10). */
+/* False while a volume of a group that only the active site runs is still given away (Z10). */
 static bool has_all_data(const struct config *config)
 {
 	for (uint8_t i = 0; i < config->n_pairs; i++) {
@@ -38,7 +38,8 @@ static bool has_all_data(const struct config *config)
 	return true;
 }
 
-/* Rule Z12. Only this life of this node can count from that moment, so it is told who has asked. */
+/* Rule Z12: our question for the other site's promise. Only this life of this node can count from
+ * `at_us`, so the question names node and incarnation too. */
 static void print_question(const struct api *api, uint64_t at_us, char ret[SITE_QUESTION_SIZE])
 {
 	struct core_self_info self;
@@ -48,7 +49,7 @@ static void print_question(const struct api *api, uint64_t at_us, char ret[SITE_
 		       self.incarnation, at_us);
 }
 
-/* ZERO: it is none of ours. */
+/* When this life of this node asked the question `text`. ZERO: it is none of ours. */
 static ha_time parse_question(const struct api *api, const char *text)
 {
 	const char *at = text ? strrchr(text, '.') : NULL;
@@ -102,7 +103,7 @@ unsigned int active_pause_ms(const struct api *api)
 	return (unsigned int)(ms < TALK_MS ? ms : TALK_MS);
 }
 
-/* What it asks for is answered with the next that it is told; what it promises is taken in. */
+/* Keeps the other site's question, to be answered in our next talk, and takes in its promise. */
 static void hear_pledge(struct api *api, const struct site_config *site, const json_t *role,
 			struct site_word *word)
 {
@@ -200,7 +201,7 @@ static void lead_volumes(struct api *api, ha_time now)
 	}
 }
 
-/* It was lost just before it was asked: who accepted that need not say so twice. */
+/* The other site was lost just before it was asked: who accepted data loss need not repeat it. */
 static void give_up_asking(struct api *api)
 {
 	json_t *parameters = json_incref(api->role_order.parameters);
@@ -341,7 +342,7 @@ void ctl_site_failover(struct ctl_call *call, json_t *parameters, void *userdata
 
 /* ---- SiteStatus ---- */
 
-/* In one word, as load balancers go by it. */
+/* The role of this site in one word, as load balancers go by it. */
 static const char *word_of(const struct core_site_info *info)
 {
 	if (info->serves)
@@ -381,7 +382,7 @@ static const char *without_etcd(const struct core_site_info *info)
 
 #define MESSAGE_SIZE (ETCD_TEXT_SIZE + 200)
 
-/* Why it is not known, or how it cannot stay; NULL: nothing is wrong. */
+/* Why the role of this site is not known, or how it cannot stay; NULL: nothing is wrong. */
 static const char *message_of(const struct api *api, const struct core_site_info *info,
 			      char text[MESSAGE_SIZE])
 {

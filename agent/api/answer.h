@@ -21,7 +21,7 @@ struct ctl_answer;
 struct answer_kind {
 	/* A bounded part of the work. */
 	enum answer_state (*piece)(struct api *api, struct ctl_answer *answer);
-	/* Numbers of objects will mean other ones: it begins anew. NULL: it does not care. */
+	/* Objects get other indexes: the answer begins anew. NULL: it does not care. */
 	void (*restart)(struct ctl_answer *answer);
 };
 
@@ -38,7 +38,7 @@ struct ctl_answer {
 struct answers;
 _must_check_ int answers_new(struct api *api, struct answers **ret);
 struct answers *answers_free(struct api *api);
-/* With a copy of `size` bytes, which begin with a ctl_answer of zeros. */
+/* Begins an answer with a copy of `first`: `size` bytes that start with a zeroed ctl_answer. */
 void answers_begin(struct api *api, struct ctl_call *call, const struct answer_kind *kind,
 		   const void *first, size_t size);
 /* Numbers of objects are about to be other ones. */

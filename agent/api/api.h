@@ -86,21 +86,21 @@ struct api {
 	struct orders *orders;
 	struct jobs *jobs;
 	struct asked *asked;	 /* those that the manager answers */
-	ha_time manager_look_at; /* whether it runs */
+	ha_time manager_look_at; /* when to look again whether the manager runs */
 	bool no_manager;
-	int config_memory;    /* what it reads the configuration from; 0: there is none yet */
-	uint64_t config_hash; /* of that */
+	int config_memory;    /* the manager reads the configuration from it; 0: none yet */
+	uint64_t config_hash; /* of the text in config_memory */
 	struct volume_deleted deleted[VOLUMES_MAX], unmade[VOLUMES_MAX];
 	struct site_heard sites_heard[SITES_MAX];
 	struct site_pairing site_pairing;
 	struct role_order role_order;
 	ha_time volumes_led_at;		/* when volumes follow the role of this site again */
-	struct ctl_call *failover_call; /* switches it off, or on; NULL: none */
+	struct ctl_call *failover_call; /* switches site failover off, or on; NULL: none */
 	struct pair_live pairs[VOLUMES_MAX];
 	struct pairing pairings[PAIRINGS_MAX];
-	ha_time pairs_begun; /* this agent has looked at them since then */
-	ha_time pairs_at;    /* when they are looked at again */
-	ha_time sites_at;    /* when they are looked at */
+	ha_time pairs_begun; /* this agent has looked at pairs since then */
+	ha_time pairs_at;    /* when pairs are looked at again */
+	ha_time sites_at;    /* when sites are looked at */
 	ha_time keep_at;     /* when deleted volumes are looked at, */
 	ha_time move_at;     /* and copies that move */
 
@@ -128,7 +128,7 @@ void commands_answered(struct api *api, uint64_t token, uint8_t code, const stru
 void trials_answered(struct api *api, uint64_t token, uint8_t code);
 /* This node is stopped only as long as somebody is connected: the next agent takes part. */
 bool trials_stop_us(const struct api *api);
-/* Tells those who wait how far it is. */
+/* Tells the clients that wait how far their commands are. */
 void commands_progress(struct api *api, ha_time now);
 /* The same for orders that change what the cluster is to have, and carries them out. */
 void api_progress(struct api *api, ha_time now);

@@ -51,7 +51,7 @@ bool busy_group(const struct verdict_facts *f, uint16_t group)
 	return busy_possible(f) && g->blocked == GROUP_BLOCK_NONE && is_between(f, g);
 }
 
-/* A server does not leave before its groups have stopped: one that cannot be needs a person. */
+/* A node that cannot leave, since a group there does not stop, is not busy: it needs a person. */
 bool busy_node(const struct verdict_facts *f, uint8_t node)
 {
 	for (uint16_t g = 0; g < f->n_groups && f->nodes[node].changing; g++)

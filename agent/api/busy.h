@@ -3,8 +3,8 @@
 #define HF_AGENT_API_BUSY_H
 
 /*
- * Whether an operation on an object has not ended, and will without another one. What is blocked,
- * has failed or needs a person is not: there a new order is what helps. Pure.
+ * Whether an operation on an object has not ended yet, and will end without another one. What is
+ * blocked, has failed or needs a person is not busy: there a new order is what helps. Pure.
  */
 
 #include "report/verdict.h"

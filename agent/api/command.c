@@ -260,7 +260,7 @@ static void refuse_elsewhere(const struct api *api, struct ctl_call *call, const
 		   moves ? " " : "", moves ? target : "");
 }
 
-/* Rule O5. */
+/* Rule O5: the node is not stopped, since the others would lose quorum without it. */
 static void refuse_needed(const struct api *api, struct ctl_call *call, const struct command *c)
 {
 	const char *verb = c->kind == REQUEST_NODE_STOP	      ? "stop"
@@ -364,7 +364,8 @@ static json_t *progress_json(const struct command *c, bool done, bool failed)
 			 status_text(c->progress), "done", done, "failed", failed);
 }
 
-/* What ends this agent or changes its configuration is answered at once (rules O2, C2). */
+/* Whether the answer waits for settle(). Not for a command that ends this agent or changes its
+ * configuration: that is answered at once (rules O2, C2). */
 static bool is_settled_first(const struct api *api, const struct command *c)
 {
 	if (command_object(c) == COMMAND_SERVER)
@@ -384,7 +385,7 @@ static bool is_blocked(const struct api *api, const struct command *c)
 	return info.blocked != GROUP_BLOCK_NONE;
 }
 
-/* If there is nothing to do, or it has to wait: with how it is. */
+/* Replies with `code`; and with the state, if there is nothing to do or the command waits. */
 static void reply_answer(struct api *api, struct ctl_call *call, struct command *c,
 			 enum answer_code code)
 {
@@ -529,7 +530,7 @@ static struct command *free_command(struct commands *commands)
 	return NULL;
 }
 
-/* One that the core has not answered yet, about the same thing. */
+/* A command about the same object has not been answered by the core yet. */
 static bool is_pending(const struct commands *commands, const struct command *command)
 {
 	for (size_t i = 0; i < COMMANDS_MAX; i++) {

@@ -72,7 +72,7 @@ static bool is_id(const char *id)
 	return id && *id && strlen(id) <= UPLOAD_ID_MAX;
 }
 
-/* Groups may be stopped for what he applies: nobody else's takes its place until he has gone. */
+/* Groups may be stopped for a client's text: no other text replaces it until the client goes. */
 void ctl_config_reserve(struct ctl_call *call, json_t *parameters, void *userdata)
 {
 	const char *id = string_of(parameters, "id"), *origin = ctl_call_origin(call);
@@ -216,7 +216,7 @@ static void add_one(json_t *problems, const char *found)
 					    found[0] != 'e', "text", status_text(text + 1)));
 }
 
-/* False: an error is among it. */
+/* Adds the lines of `found` to the problems. False: an error is among them. */
 static bool add_found(json_t *prepared, const char *found)
 {
 	json_t *problems = json_object_get(prepared, "problems");
@@ -247,7 +247,7 @@ static void on_kept(void *userdata, bool ok, const char *found)
 		(void)json_object_set_new(prepared, "hash", json_string(""));
 		apply_forget(api->apply);
 	}
-	if (!call) { /* it has gone: nobody will ask for the rest */
+	if (!call) { /* the client has gone: nobody will ask for the rest */
 		json_decref(prepared);
 		apply_forget(api->apply);
 	} else if (ok) {
@@ -277,7 +277,7 @@ static char *whole_text(const struct api *api, const char *base)
 	return base ? config_join(api->apply->text, text) : config_join(text, api->apply->text);
 }
 
-/* Another one came first. */
+/* The configuration that the text was made of (`base`) is no longer in force. */
 static bool is_outdated(const struct api *api, const char *base)
 {
 	uint64_t hash;
@@ -336,7 +336,7 @@ void ctl_config_forget(struct ctl_call *call, json_t *, void *userdata)
 
 /* ---- ConfigCommit, ConfigInstall ---- */
 
-/* Replies if it is none. */
+/* Reads the parameter "hash". False: it is no hash, and the call has been answered. */
 static bool read_hash(struct ctl_call *call, json_t *parameters, uint64_t *ret)
 {
 	const char *text = string_of(parameters, "hash");
@@ -347,7 +347,7 @@ static bool read_hash(struct ctl_call *call, json_t *parameters, uint64_t *ret)
 	return false;
 }
 
-/* Every member could take it now (rule C4). Else the call has been answered. */
+/* Every member could take the pending configuration now (rule C4). False: the call is answered. */
 static bool all_can_take(const struct api *api, struct ctl_call *call, bool leave)
 {
 	struct core_self_info self;
@@ -365,8 +365,8 @@ static bool all_can_take(const struct api *api, struct ctl_call *call, bool leav
 }
 
 /*
- * Rule C8. Who is away goes on by the former arbiter, if it lives: then this node must not go by
- * another one. Else the call has been answered.
+ * Rule C8. A node that is away goes on by the former arbiter, if it lives: then this node must not
+ * go by another one. False: the call has been answered.
  */
 static bool may_change_arbiter(const struct api *api, struct ctl_call *call)
 {

@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Those that are configured for both, and on which one does not hear the other. */
+/* The links that are configured for both nodes, and on which one does not hear the other. */
 static uint8_t links_down(const struct host *host, uint8_t a, uint8_t b)
 {
 	uint8_t heard = core_paths(host->core, a, b) & core_paths(host->core, b, a), down = 0;
@@ -25,7 +25,7 @@ static uint8_t links_down(const struct host *host, uint8_t a, uint8_t b)
 	return down;
 }
 
-/* Of members whose agents run: others tell nothing. */
+/* Links that are down, only between members whose agents run: other nodes tell nothing. */
 static void collect_links(struct api *api, uint8_t a)
 {
 	struct verdict_node *nodes = api->facts->nodes;
@@ -41,7 +41,7 @@ static void collect_links(struct api *api, uint8_t a)
 
 #define STRANGE_US (4 * USEC_PER_SEC) /* some of it is looked for once a second */
 
-/* And nothing good has come since. */
+/* The trouble at `at` is recent, and no good heartbeat has come on that link since. */
 static bool is_new(const struct hb_link_stats *s, ha_time at, ha_time now)
 {
 	return ha_time_before(s->last_heard, at) && ha_time_since(now, at) < STRANGE_US;
@@ -67,7 +67,7 @@ static void collect_strange(struct api *api, uint8_t n, ha_time now)
 	}
 }
 
-/* "Starting" is also, for as long as it lasts, who is heard but in no view. */
+/* The node starts or stops. One that is heard but in no view is "starting" while that lasts. */
 static bool is_changing(const struct core_peer_info *info)
 {
 	bool starting = info->phase == NODE_MODE_STARTING,
@@ -160,7 +160,7 @@ static void collect_group(struct api *api, uint16_t g, ha_time now)
 				   fact->state == GROUP_OFFLINE;
 }
 
-/* Those that a command stopped alone (rule G12); one that did not stop is told first. */
+/* Resources that a command stopped alone (rule G12); one that did not stop is told first. */
 static void collect_resources(struct api *api)
 {
 	const struct config *config = api->host->config;
@@ -272,7 +272,7 @@ static uint8_t used_percent(const struct api *api)
 	return (uint8_t)used;
 }
 
-/* Any one will do: so the best one counts. */
+/* One arbiter is enough: so the one that answers most often counts. */
 static void collect_share(struct verdict_facts *facts, const struct arbiter_info *info)
 {
 	if (info->state == ARBITER_SILENT || info->percent <= facts->arbiter_percent)
@@ -302,7 +302,7 @@ static void collect_arbiters(struct api *api)
 	}
 }
 
-/* For longer than it takes to join, or to find the slot of who has. */
+/* A member is not on the quorum disk, for longer than it takes to join or to find its slot. */
 static bool is_off_disk(struct api *api, uint8_t n, ha_time now)
 {
 	const struct verdict_node *fact = &api->facts->nodes[n];
@@ -335,7 +335,7 @@ static void collect_disk(struct api *api, ha_time now)
 	}
 }
 
-/* It answers, and yet says what is wrong. */
+/* etcd answers, and yet something is wrong with it: the text, else NULL. */
 static const char *etcd_warning(const struct api *api)
 {
 	const struct etcd_reply *reply =

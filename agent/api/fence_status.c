@@ -159,7 +159,7 @@ json_t *status_watchdog(const struct api *api, ha_time now)
 
 /* ---- FenceStatus ---- */
 
-/* Its own devices others check. */
+/* The devices that fence this node are checked by other nodes: here they are "Unused". */
 static const char *device_word(const struct api *api, const struct fence_device *d)
 {
 	if (d->target == api->host->self)

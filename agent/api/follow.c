@@ -30,7 +30,7 @@ static bool superseded(const struct command *c, const struct request_id *newest)
 		newest->number != c->id.number);
 }
 
-/* It has been so for that long. */
+/* The condition `so` has been true for `us`, without a break. */
 static bool lasts(struct command *c, bool so, ha_time now, uint64_t us)
 {
 	if (!so || c->stuck_since.us == 0)
@@ -112,7 +112,7 @@ static void say_state(const struct host *host, const struct command *c,
 			       other);
 }
 
-/* Nothing that goes on by itself ends it. */
+/* A block that will not end by itself. */
 static bool block_lasts(uint8_t block)
 {
 	return block == GROUP_BLOCK_SUSPENDED || block == GROUP_BLOCK_EXCLUDED ||
@@ -160,7 +160,7 @@ static enum outcome group_online(const struct host *host, const struct command *
 	     c->code == ANSWER_NOTHING_TO_DO))
 		return say(text, OUTCOME_DONE, "group %s is online on %s", group,
 			   node_name(host, info->current));
-	/* nor here: whom it was to go to was lost, perhaps */
+	/* the move is over and the group still here: its target was lost, perhaps */
 	if (c->kind == REQUEST_GROUP_MOVE &&
 	    (info->failed_on || (c->target == NODE_NONE && info->intent.target == NODE_NONE)))
 		return say(text, OUTCOME_FAILED,
@@ -273,7 +273,7 @@ uint8_t command_runs_on(const struct host *host, const struct command *c)
 	return NODE_NONE;
 }
 
-/* Whoever ordered a stop may do with the data what two at once must not. */
+/* A stop is done only when the former node surely runs nothing: its client may touch the data. */
 static enum outcome look_at_stop(struct host *host, struct command *c,
 				 const struct core_group_info *info, ha_time now, char *text)
 {
@@ -376,7 +376,7 @@ static enum outcome look_at_server(struct host *host, struct command *c, ha_time
 		       info.state == PEER_SILENT || info.state == PEER_UNKNOWN ? ", unreachable"
 		       : info.state == PEER_MEMBER			       ? ""
 									       : ", not a member");
-	if (c->kind == REQUEST_FENCE_CONFIRM) /* it holds from the answer on */
+	if (c->kind == REQUEST_FENCE_CONFIRM) /* in force from the answer on */
 		return OUTCOME_DONE;
 	if (is_start(c) ? info.state == PEER_MEMBER && info.mode == NODE_MODE_ONLINE
 			: has_left(&info))

@@ -39,11 +39,12 @@ void ctl_reply_checked(struct ctl_call *call, json_t *parameters);
 /* status.c, objects.c, monitors.c */
 /* Keeps what a verdict of this node's monitors said. */
 void monitors_heard(struct api *api, const struct event *event, uint64_t wall_us);
-/* Keeps why copies do not work. */
+/* The row of a database. */
 json_t *status_database(struct api *api, size_t index, ha_time now);
-/* Of a volume or database, in the order of its nodes. */
+/* The copies of a volume or database, in the order of its nodes. */
 json_t *status_copies(const struct api *api, const uint8_t nodes[static VOLUME_COPIES],
 		      const struct verdict_volume *fact);
+/* Keeps why copies do not work. */
 void volumes_heard(struct api *api, const struct event *event);
 /* At the coordinator: removes volumes for good that were deleted long ago. */
 void volumes_keep(struct api *api, ha_time now);
@@ -69,7 +70,7 @@ ctl_handler ctl_pair_start, ctl_pair_complete, ctl_pair_modify, ctl_pair_switch,
 ctl_handler ctl_peer_term;
 /* What volumes that are paired with those of other sites may do, and the next step of each. */
 void pairs_progress(struct api *api, ha_time now);
-/* Keeps what the node says of them that has the volume. */
+/* Keeps what the node that has a paired volume says of the pair. */
 void pairs_heard(struct api *api, const struct event *event, const struct event_record *record);
 bool pairs_gone(struct api *api, const struct ctl_call *call);
 void pair_facts(struct api *api, struct verdict_volume *fact, uint32_t id);
@@ -85,7 +86,7 @@ bool sites_gone(struct api *api, const struct ctl_call *call);
 /* Refused: a stable word, and a sentence. */
 void ctl_refuse(struct ctl_call *call, const char *answer, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/* Those that may be left out. False: it is something else, and the call has been answered. */
+/* Optional parameters. False: one has another type, and the call has been answered. */
 bool ctl_get_number(struct ctl_call *call, const json_t *parameters, const char *name,
 		    uint64_t fallback, uint64_t *ret);
 bool ctl_get_flag(struct ctl_call *call, const json_t *parameters, const char *name, bool *ret);
@@ -105,7 +106,7 @@ void exchanges_done(struct api *api);
 
 /* manager.c */
 void manager_done(struct api *api);
-/* A warning; NULL: it runs. */
+/* A warning that the manager does not run; NULL: it runs. */
 json_t *manager_missing(struct api *api, ha_time now);
 bool manager_gone(struct api *api, const struct ctl_call *call);
 

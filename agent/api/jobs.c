@@ -119,7 +119,7 @@ static void ended(struct jobs *jobs, const struct event_record *record)
 		       job->state == JOB_FAILED ? text : "");
 }
 
-/* A volume has got so large. */
+/* A volume has grown: jobs that asked for that size, or less, have reached it. */
 static void grown(struct jobs *jobs, const struct event *event)
 {
 	const struct config *config = jobs->api->host->config;
@@ -215,8 +215,8 @@ static bool is_ours(const struct jobs *jobs, const struct job *job, ha_time now)
 							!node_mask_has(self.view.members, asked)));
 }
 
-/* The agent that had it in hand does not run any more. One that goes on where that was has the same
- * incarnation (rule K16), but not what it was doing. */
+/* The agent that had the job in hand does not run any more. Its successor has the same incarnation
+ * (rule K16), but does not know what it was doing. */
 static bool is_orphan(const struct jobs *jobs, const struct job *job, ha_time now)
 {
 	uint8_t asked = (uint8_t)(job->number % NODES_MAX);

@@ -37,13 +37,13 @@ typedef enum job_state job_look(struct api *api, const struct job *job, uint8_t 
 job_look volume_job_look, move_job_look, pair_job_look;
 
 struct jobs;
-/* Those that are in the store's ring, and how pairs of volumes stand by it. */
+/* Reads from the store's events which jobs there are, and how pairs of volumes stand. */
 _must_check_ int jobs_open(struct api *api, struct jobs **ret);
 struct jobs *jobs_close(struct jobs *jobs);
 void jobs_heard(struct jobs *jobs, const struct event *event, const struct event_record *record);
-/* Its number. */
+/* Begins a job for `order`, and returns its number. */
 uint64_t jobs_begin(struct api *api, const struct order *order);
-/* `why` NULL: it is done. */
+/* Ends a job: failed for the reason `why`, or done if that is NULL. */
 void jobs_end(struct api *api, uint64_t number, const char *why);
 /* Ends those that are done or cannot be, and replies to who waits for them. */
 void jobs_progress(struct jobs *jobs, ha_time now);

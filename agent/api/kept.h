@@ -44,8 +44,8 @@ struct trial {
 	char monitor[NAME_SIZE]; /* of MONITOR_UNFAIL */
 	const void *client;	 /* NULL: it has gone */
 	uint64_t token;		 /* of the order that is not answered yet; 0: none */
-	uint64_t order;		 /* core_newest() with it; 0: not known */
-	bool ends;		 /* that was ordered */
+	uint64_t order;		 /* core_newest() with the fault; 0: not known */
+	bool ends;		 /* its undoing was ordered */
 	ha_time at;		 /* not before */
 };
 
@@ -89,7 +89,7 @@ struct pair_told {
 	uint64_t bytes;
 	uint8_t mode; /* enum pair_mode */
 	bool wait_when_cut;
-	uint64_t changes; /* of these two */
+	uint64_t changes; /* of `mode` and `wait_when_cut` */
 	bool paused;	  /* there */
 	bool waiting;	  /* its key is not used yet */
 	bool serves;	  /* it is in use there */
@@ -145,7 +145,7 @@ struct site_heard {
 	ha_time pairs_at;  /* when it has told of its pairs with us; ZERO: never */
 	uint8_t n_pairs;
 	char question[SITE_QUESTION_SIZE]; /* it needs our word: to be answered; "": no (Z12) */
-	bool strange; /* one of them was not understood: it may have another version */
+	bool strange; /* a pair was not understood: the site may have another version */
 	struct pair_told pairs[VOLUMES_MAX];
 };
 

@@ -15,7 +15,7 @@
 #define LOOK_US	  USEC_PER_SEC
 #define SILENT_US (5 * USEC_PER_SEC) /* for all that it is asked now */
 
-/* The first: does not run, or does not respond. */
+/* The first %s is "run" or "respond", the second this node. */
 #define MISSING                                                                     \
 	"events and settings cannot be shown: holdfast-manager does not %s on %s. " \
 	"To start it again there: systemctl restart holdfast-manager"
@@ -125,7 +125,7 @@ void manager_done(struct api *api)
 	api->config_memory = 0;
 }
 
-/* Its text, made anew when it has changed. */
+/* A file in memory with the configuration's text, made anew when that has changed. */
 static int config_memory(struct api *api)
 {
 	const struct host *host = api->host;

@@ -37,7 +37,7 @@ static const char *status_on(const struct core_monitor_info *info, unsigned int 
 	return status == MONITOR_UNUSED ? "Unknown" : monitor_status(status);
 }
 
-/* Nothing to be said of it but its status. */
+/* Nothing is to be said of the monitor on this node but its status. */
 static bool is_plain(const struct core_monitor_info *info, unsigned int node)
 {
 	const struct monitor_actual *on = &info->on[node];
@@ -66,7 +66,7 @@ static json_t *server_json(const struct host *host, const struct core_monitor_in
 	return json;
 }
 
-/* What it says on most servers, which are left out: else a status would be megabytes. */
+/* The monitor's status on most servers, which are left out: else a status would be megabytes. */
 static const char *most_frequent(const struct core_monitor_info *info, node_mask nodes)
 {
 	unsigned int count[MONITOR_STATUS_COUNT_] = {0}, best = MONITOR_UNUSED, n;

@@ -4,7 +4,7 @@
 
 #include "util/clock.h"
 
-/* The first one that is no member, or goes by another configuration; NULL: all are well now. */
+/* The first node that is no member, or goes by another configuration; NULL: all are well now. */
 static const struct verdict_node *find_obstacle(const struct verdict_facts *facts)
 {
 	for (uint8_t n = 0; n < facts->n_nodes; n++) {

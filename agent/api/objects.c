@@ -133,13 +133,13 @@ static json_t *monitors_in_error(const struct api *api, uint8_t node, bool keep_
 	return names;
 }
 
-/* Between it and this node. */
+/* No link between `node` and this node is down. */
 static bool links_ok(const struct verdict_facts *facts, uint8_t node)
 {
 	return facts->nodes[node].links_down[facts->self] == 0;
 }
 
-/* As a heartbeat: of this node whether it can use the disk, of others whether they do. */
+/* The quorum disk, shown as a heartbeat: whether this node can use it, or another one does. */
 static const char *disk_status(const struct api *api, uint8_t node)
 {
 	const struct verdict_facts *facts = api->facts;
@@ -220,7 +220,7 @@ bool status_knows_all(const struct api *api)
 	return true;
 }
 
-/* With what is newer than the facts. */
+/* The group's service by the facts, but with `info`, which is newer than they are. */
 static enum group_service group_service(const struct api *api, uint16_t g,
 					const struct core_group_info *info)
 {
@@ -300,7 +300,7 @@ static json_t *blocked_json(const struct host *host, const struct core_group_inf
 			 verdict_block(block, other, text));
 }
 
-/* What ends it on this node when the lease does; NULL: nobody takes it over by a lease. */
+/* What ends the group on this node when the lease ends; NULL: nobody takes it over by a lease. */
 static const char *enforcement(const struct api *api, uint16_t g)
 {
 	if (config_group_unenforced(api->host->config, g))
@@ -390,7 +390,7 @@ static const struct {
 	[RESOURCE_STOP_FAILED] = {"Offline Failure", 5},
 	[RESOURCE_STARTING] = {"Online Pending", 6},
 	[RESOURCE_ONLINE] = {"Online", 7},
-	[RESOURCE_STANDBY] = {"Offline", 1}, /* told apart from them */
+	[RESOURCE_STANDBY] = {"Offline", 1}, /* listed apart, in "standby" */
 };
 
 bool status_is_stopped(const struct host *host, uint16_t i, ha_time now)

@@ -40,7 +40,7 @@ static bool find_object(const struct host *host, struct ctl_call *call, const js
 
 /* ---- whether it may be done now ---- */
 
-/* Its group does nothing else. */
+/* The resource alone starts or stops, while its group does nothing else. */
 static bool is_resource_busy(const struct api *api, const struct command *command, ha_time now)
 {
 	const struct host *host = api->host;
@@ -80,8 +80,8 @@ static bool is_busy(struct api *api, const struct command *command, ha_time now)
 	}
 }
 
-/* A group is stopped wherever it is: with a server only if that is there. False: it is not, and the
- * call has been answered. */
+/* A group is stopped wherever it is; if the command names a server, only if it runs there. False:
+ * refused, and the call has been answered. */
 static bool runs_there(const struct api *api, struct ctl_call *call, struct command *command,
 		       ha_time now)
 {
@@ -129,7 +129,7 @@ void ctl_order(struct ctl_call *call, json_t *parameters, void *userdata)
 	}
 	if (command.kind == REQUEST_GROUP_STOP && !runs_there(api, call, &command, now))
 		return;
-	/* Nor if another order overtakes this one; of who has stopped, nobody knows the newest. */
+	/* `idle`: refused too if another order overtakes it; a stopped cluster knows no newest. */
 	if (idle && command.kind != REQUEST_CLUSTER_START)
 		command.value = core_newest(host->core, (const struct request *)&command);
 	if (permit && (command.kind == REQUEST_NODE_STOP || command.kind == REQUEST_NODE_START))

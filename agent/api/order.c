@@ -107,7 +107,7 @@ static void accepted(struct orders *o)
 
 /* ---- agreeing on it ---- */
 
-/* Some node has said no, and why. Who was silent, or busy, is asked again. */
+/* A node has refused the change, and said why. One that was silent, or busy, is asked again. */
 static bool is_refusal(const struct proc_end *end)
 {
 	return end->how == PROC_EXITED && end->code == EX_DATAERR;
@@ -168,7 +168,7 @@ static int apply(struct orders *o, const char *managed)
 	return r;
 }
 
-/* 1: it changes nothing; 0: it does; -EINVAL: the first problem is why not. */
+/* 1: the order changes nothing; 0: it does; -EINVAL: refused, for the first error of its text. */
 static int check(const struct orders *o, struct order *order, const char *managed)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
@@ -190,7 +190,7 @@ static int check(const struct orders *o, struct order *order, const char *manage
 	return r;
 }
 
-/* As text; NULL: refused, or no memory. */
+/* The part that agents write, as text, after the order's edit; NULL: refused, or no memory. */
 static char *make(struct orders *o, struct order *order)
 {
 	_cleanup_free_ struct config *copy = malloc(sizeof *copy);

@@ -41,14 +41,14 @@ struct order {
 	uint64_t wall_s;
 };
 
-/* Takes it on, and replies when it is done or refused. `call` NULL: an order of our own. */
+/* Queues the order, and replies when it is done or refused. `call` NULL: an order of our own. */
 void order_enter(struct api *api, struct ctl_call *call, json_t *parameters,
 		 const struct order *order);
 /* `answer`: a stable word, as in Refused. Returns -EINVAL. */
 int order_refuse(struct order *order, const char *answer, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
-/* The volume that it names: by its number once that is known, since names can be given again. NULL:
- * it is refused. */
+/* The volume that the order names: by its number once that is known, since names can be given
+ * again. NULL: the order is refused. */
 struct volume_config *order_volume(struct order *order, struct config *config);
 /* A number that nothing in this cluster ever had, `from` or more; and such a one, taken. */
 uint32_t order_next_id(const struct config *config, uint32_t from);
@@ -64,9 +64,9 @@ void volume_resize(struct api *api, json_t *parameters);
 
 /* `parameters`: volume, snapshot. */
 void volume_get_back(struct api *api, json_t *parameters);
-/* They are there. */
+/* The snapshot's data are back: orders that `back` is taken out of the configuration. */
 void volume_is_back(struct api *api, const struct volume_config *volume);
-/* Of its job. */
+/* The `value` of the job that brings this snapshot back. */
 uint64_t volume_back_value(const char *snapshot);
 
 struct orders;

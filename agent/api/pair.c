@@ -47,7 +47,7 @@ static const struct volume_config *get_volume(const struct config *config, struc
 	return NULL;
 }
 
-/* ... if it is paired, and the key of its pair has been used. */
+/* get_volume(), but only if the volume is paired, and the key of its pair has been used. */
 const struct volume_config *pair_get(struct api *api, struct ctl_call *call,
 				     const json_t *parameters)
 {
@@ -210,7 +210,7 @@ static int join(struct order *order, struct config *config)
 	return set_notes(order, pair);
 }
 
-/* A program that uses the volume must not lose its data under its feet. */
+/* The group that uses the volume now, or NULL: a program must not lose its data under its feet. */
 static const char *find_user(const struct api *api, const struct volume_config *volume)
 {
 	const struct config *config = api->host->config;

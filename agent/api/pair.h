@@ -17,7 +17,7 @@
 
 /* The pair of the volume with this number, also while its key is not used; NULL: it has none. */
 struct pair_config *pair_find(const struct config *config, uint32_t id);
-/* What is known of it; a new entry if there is none. Never NULL. */
+/* What is known of the pair of volume `id`; a new entry if there is none. Never NULL. */
 struct pair_live *pair_live(struct api *api, uint32_t id);
 const char *pair_mode_word(uint8_t mode);
 /* The volume that a call names, if it is paired; NULL: the call has been answered. */
@@ -26,19 +26,19 @@ const struct volume_config *pair_get(struct api *api, struct ctl_call *call,
 /* An order about this volume; its edit finds it by its number. */
 struct order pair_order(const struct volume_config *volume, uint8_t kind, order_edit *edit);
 
-/* What stands in the configuration of who has it in use, and the way back. */
+/* The pair's term and whether it leaves, as they stand in the configuration; and the way back. */
 struct pair_own pair_written(const struct pair_config *pair);
 void pair_write_down(struct config *config, struct pair_config *pair, const struct pair_own *own);
 
 /* What a site says of a pair. False: it is nothing useful. */
 bool pair_read(const json_t *said, struct pair_told *ret);
 void pairs_hear(struct site_heard *heard, const json_t *list, ha_time now);
-/* By any node of site `site`; NULL: nothing. */
+/* What any node of `site` has told of the pair `uuid`; NULL: nothing. */
 const struct pair_told *pair_told_by(struct api *api, const struct site_config *site,
 				     const char *uuid);
 /* The newest that is known of its term at the other site. */
 struct pair_term pair_newest(struct api *api, const struct pair_config *pair);
-/* It tells numbers that this site cannot have missed: they are not taken, since they only grow. */
+/* The other site tells numbers too far ahead of ours: they are not taken, since they only grow. */
 bool pair_is_far(const struct pair_config *pair, const struct pair_told *told);
 /* What other sites are told of a pair whose key is not used yet, instead of its identity: who has
  * that one has the key. */
@@ -63,11 +63,11 @@ void pairs_follow(struct api *api, ha_time now);
 
 /* Clients that use the key of a volume. */
 void pairings_progress(struct api *api, ha_time now);
-/* It is to be in use `here`, or at the other site, since its group is only to run at the active one
- * (docs/sites.md, Z10): asks for that, or takes it if the other site is away. */
+/* The volume is to be in use `here`, or at the other site, since its group is only to run at the
+ * active one (docs/sites.md, Z10): asks for that, or takes it if the other site is away. */
 void pair_follow(struct api *api, const struct volume_config *volume, bool here);
-/* It waits for the other site to give it away, and that site is lost since: takes it without that
- * site, if this was allowed (Y7). False: nothing of this is so. */
+/* The volume waits for the other site to give it away, and that site is lost since: takes it
+ * without that site, if this was allowed (Y7). False: nothing of this is so. */
 bool pair_take_lost(struct api *api, const struct volume_config *volume);
 /* Keeps the data of this site, or of the other one. */
 void pair_heal(struct api *api, struct ctl_call *call, const struct volume_config *volume,
@@ -75,11 +75,11 @@ void pair_heal(struct api *api, struct ctl_call *call, const struct volume_confi
 
 /* ---- pair_step.c ---- */
 
-/* What this node has of it, and sees. False: it does not have the volume, or does not know yet. */
+/* This node's side of the pair. False: it does not have the volume, or does not know yet. */
 bool pair_own(struct api *api, const struct pair_config *pair, struct pair_own *ret);
 /* SnapshotsOnly: the other site gets what there is now, and keeps it under this name. */
 void pair_refresh(struct api *api, const struct volume_config *volume, const char *name);
-/* volume_steps.c: the same at that site, when it has all of it. */
+/* volume_steps.c: takes the snapshot `name` at the receiving site, when all data have come. */
 void volume_keep(struct api *api, uint8_t volume, const char *name);
 
 /* ---- pair_show.c ---- */

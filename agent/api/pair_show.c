@@ -31,7 +31,7 @@ static const char *const words[PAIR_STATE_COUNT_] = {
 
 /* ---- the node that has the volume ---- */
 
-/* If these were written alone. */
+/* Whether there is a split, supposing that `ours` and `theirs` say which copy was written alone. */
 static bool is_split(const struct pair_live *live, const struct pair_own *own, bool ours,
 		     bool theirs)
 {
@@ -141,7 +141,7 @@ static void say(struct api *api, uint8_t volume, const struct pair_config *pair,
 	api->host->record(api->host, &event);
 }
 
-/* Which site has it in use. */
+/* Says by an event when the volume has changed from one site to the other. */
 static void say_place(struct api *api, uint8_t volume, const struct pair_config *pair,
 		      struct pair_live *live)
 {
@@ -156,7 +156,7 @@ static void say_place(struct api *api, uint8_t volume, const struct pair_config 
 		    NULL);
 }
 
-/* It is told only if it lasts. */
+/* A state that is told only if it lasts (DOUBT_US). */
 static bool is_doubtful(enum pair_state state, enum pair_split split)
 {
 	return state == PAIR_STATE_CUT || state == PAIR_STATE_TAKEN_OVER ||
@@ -209,7 +209,7 @@ void pairs_heard(struct api *api, const struct event *event, const struct event_
 		live->complete_us = event->arg[2];
 }
 
-/* Then nobody sees how its copy at the other site is. */
+/* No node has the volume (its group is down, or did not start): nobody sees how the pair is. */
 static bool is_idle(const struct api *api, uint16_t resource)
 {
 	const struct core *core = api->host->core;
@@ -255,7 +255,7 @@ void pair_facts(struct api *api, struct verdict_volume *fact, uint32_t id)
 	fact->pair_old_us = complete_us && complete_us < now ? now - complete_us : 0;
 }
 
-/* Why it is as it is, and what to do; "": nothing. */
+/* Why the pair is in this state, and what to do; "": nothing. */
 static void explain(const struct pair_config *pair, enum pair_state state,
 		    const struct pair_told *told, const struct volume_pair_report *report,
 		    char text[static 320])
@@ -324,7 +324,7 @@ json_t *pair_json(struct api *api, uint8_t volume)
 
 /* ---- how far they are ---- */
 
-/* In `value` of a PairSwitch: this site is to have it. */
+/* `value` of a PairSwitch is not 0 if this site is to have the volume. */
 enum job_state pair_job_look(struct api *api, const struct job *job, uint8_t *,
 			     char why[static EVENT_TEXT_SIZE])
 {

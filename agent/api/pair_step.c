@@ -21,7 +21,7 @@ struct seen {
 	struct pair_live *live;
 	bool here;   /* this node has the volume */
 	bool frozen; /* its writes wait: another node may be given the volume (rule U2) */
-	const struct volume_pair_report *report; /* NULL: it has not, or nothing is known yet */
+	const struct volume_pair_report *report; /* NULL: not `here`, or nothing is known yet */
 	struct core_volume_info info;
 	struct pair_own own; /* without `report` only what is written */
 };
@@ -182,7 +182,7 @@ static int take_step(struct order *order, struct config *config)
 	return 0;
 }
 
-/* Both are the same: what a person has decided is done. */
+/* Both copies are the same again: the marks of a forced takeover or a heal are cleared. */
 static int settle(struct order *order, struct config *config)
 {
 	struct pair_config *pair = pair_find(config, order->id);
@@ -192,7 +192,7 @@ static int settle(struct order *order, struct config *config)
 	return 0;
 }
 
-/* The other site has all of it. */
+/* SnapshotsOnly: the other site has all data of the snapshot `refresh`, and is to keep them. */
 static int keep(struct order *order, struct config *config)
 {
 	struct pair_config *pair = pair_find(config, order->id);
@@ -227,7 +227,7 @@ static void enter(struct api *api, const struct seen *seen, order_edit *edit, ui
 	json_decref(parameters);
 }
 
-/* Of two that were changed without each other the source's counts. */
+/* Our mode has fewer changes than the other site's; with as many, the source's mode counts. */
 static bool is_mode_old(const struct seen *seen)
 {
 	const struct pair_told *told = &seen->live->told;
@@ -264,7 +264,7 @@ static void advance(struct api *api, const struct seen *seen)
 		enter(api, seen, settle, pair->term, NULL);
 }
 
-/* What it has got for a snapshot at the other site. */
+/* SnapshotsOnly: takes a snapshot here of what has come for one that the source has taken. */
 static void keep_here(struct api *api, const struct seen *seen)
 {
 	struct pair_live *live = seen->live;
@@ -280,7 +280,7 @@ static void keep_here(struct api *api, const struct seen *seen)
 
 /* ---- all of them ---- */
 
-/* Who uses it already has its device. */
+/* No device while data are to be brought back; with VOLUME_BACK_NOW a user keeps the one it has. */
 static bool has_device(const struct api *api, uint8_t index)
 {
 	const char *back = api->host->config->volumes[index].back;

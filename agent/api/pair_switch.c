@@ -12,7 +12,7 @@
 
 /* ---- in good order ---- */
 
-/* Where it is in use it leaves; from the other site it is asked for. */
+/* Begins a switch: at the source the volume is to leave, at the other site it is asked for. */
 static int switch_over(struct order *order, struct config *config)
 {
 	struct pair_config *pair = pair_find(config, order->id);
@@ -210,7 +210,7 @@ void pair_follow(struct api *api, const struct volume_config *volume, bool here)
 
 /* ---- after a split ---- */
 
-/* The other site decides when it hears that. */
+/* This site gives up its data of a split; the other site decides when it hears that. */
 static int resign(struct order *order, struct config *config)
 {
 	struct pair_config *pair = pair_find(config, order->id);

@@ -71,7 +71,7 @@ json_t *pairs_tell(const struct api *api, const struct site_config *site)
 
 /* ---- keys that were used, pairs that were ended, switches that were not possible ---- */
 
-/* By who says it first. */
+/* The key of the pair was used: binds the pair to the site that says so first. */
 static int bind_pair(struct order *order, struct config *config)
 {
 	struct pair_config *pair = pair_find(config, order->id);
@@ -100,7 +100,7 @@ static int end_pair(struct order *order, struct config *config)
 	return 0;
 }
 
-/* It did not change to the other site in time. */
+/* The volume did not change sites in time: the switch is given up. */
 static int stay(struct order *order, struct config *config)
 {
 	struct pair_config *pair = pair_find(config, order->id);
@@ -216,7 +216,7 @@ static void hear(struct api *api, const struct pair_config *pair, uint32_t id, c
 		return;
 	live->told = told;
 	if (!json_is_boolean(json_object_get(said, "alone")))
-		return; /* it does not know yet */
+		return; /* that node does not know the rest yet */
 	live->word = (struct pair_word){.term = told.term,
 					.able = json_is_true(json_object_get(said, "able")),
 					.wants = json_is_true(json_object_get(said, "wants")),

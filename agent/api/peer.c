@@ -119,7 +119,7 @@ static void hear(struct api *api, uint32_t id, const json_t *parameters)
 		     json_object_get(heard, "parameters"));
 }
 
-/* With the pairs of volumes that it has a part in. */
+/* What we tell `site` of ourselves, with our role and the pairs of volumes that it shares. */
 static json_t *greet(struct api *api, const struct site_config *site)
 {
 	json_t *say = introduce(api->host->config), *pairs = pairs_tell(api, site);
@@ -189,7 +189,7 @@ void ctl_peer_talk(struct ctl_call *call, json_t *parameters, void *userdata)
 	i = site_by_id(config, (uint32_t)id);
 	if (i >= 0 && !first && !active_answered(api, &config->sites[i], parameters))
 		hear(api, (uint32_t)id, parameters);
-	config = api->host->config; /* what was heard may have let another one begin */
+	config = api->host->config; /* another configuration may have begun by that */
 	i = site_by_id(config, (uint32_t)id);
 	demote = i < 0 || json_object_get(parameters, "error") ? NULL
 							       : active_say(api, &config->sites[i]);
@@ -277,7 +277,7 @@ static int update(struct order *order, struct config *config)
 		       : 0;
 }
 
-/* Sealed, for the configuration. False: it cannot be made. */
+/* Adds the site's secret to `said`, sealed for the configuration. False: it cannot be made. */
 static bool add_secret(const struct api *api, const struct site_config *site, json_t *said)
 {
 	const char *text = text_of(said, "tag");

@@ -86,7 +86,7 @@ struct script_call {
 	bool by_root;
 };
 
-/* False: it was replied. */
+/* False: a parameter is invalid, and the call has been answered. */
 static bool read_call(struct ctl_call *call, json_t *parameters, struct script_call *ret)
 {
 	const json_t *log = json_object_get(parameters, "log");

@@ -44,7 +44,7 @@ static bool is_safe(int fd)
 
 #define NOBODY 65534
 
-/* In force, as opposed to those that the process can take back. */
+/* The effective ids of the process, as opposed to those that it can take back. */
 struct rights {
 	uid_t uid;
 	gid_t gid;

@@ -53,7 +53,7 @@ static bool is_old(const struct site_config *site)
 	return !site->cluster_uuid && site->key_until_s * USEC_PER_SEC < clock_wall_us();
 }
 
-/* Keys that nobody can use any more leave their places. NULL: there is none. */
+/* A new site in the list; keys that nobody can use any more give up their places. NULL: full. */
 static struct site_config *add(struct order *order, struct config *config)
 {
 	for (size_t i = config->n_sites; i-- > 0;)
@@ -88,7 +88,7 @@ static int set_notes(struct order *order, struct site_config *site)
 	return 0;
 }
 
-/* Else the call has been answered. */
+/* This cluster has an address for sites, and room for one more. False: the call is answered. */
 static bool has_room(const struct config *config, struct ctl_call *call)
 {
 	unsigned int n = 0;
@@ -105,8 +105,8 @@ static bool has_room(const struct config *config, struct ctl_call *call)
 	return config->site.address && n < SITES_MAX;
 }
 
-/* A paired site can write to volumes that are used here, and so become root. Else the call has been
- * answered. */
+/* A paired site can write to volumes that are used here, and so become root. False: the call has
+ * been answered. */
 static bool may_pair(const struct config *config, struct ctl_call *call)
 {
 	if (ctl_call_access(call) == CTL_ACCESS_ADMIN || config->site.operators_pair)
@@ -186,7 +186,7 @@ static void refuse_key(struct ctl_call *call, const char *reason)
 	ctl_reply_error(call, CTL_INTERFACE "KeyRefused", json_pack("{s:s}", "reason", reason));
 }
 
-/* What is wrong with it, as far as it is known here; NULL: nothing. */
+/* What is wrong with the key, as far as it is known here; NULL: nothing. */
 static const char *check_key(const struct config *config, const char *text, struct site_key *key)
 {
 	int r = site_key_parse(text, key);
@@ -426,7 +426,7 @@ void ctl_site_list(struct ctl_call *call, json_t *, void *userdata)
 
 /* ---- time ---- */
 
-/* `says`: one node does it for all. */
+/* Notes that a site was connected or lost. `says`: this node writes the event, one for all. */
 static void tell_change(struct api *api, const struct site_config *site, bool says, ha_time now)
 {
 	struct site_heard *heard = site_heard(api, site->id);

@@ -11,7 +11,7 @@
 /* By name or id; -ENOENT. */
 _must_check_ int site_find(const struct config *config, const char *name);
 _must_check_ int site_by_id(const struct config *config, uint32_t id);
-/* What is heard of it; a new entry if there is none. Never NULL. */
+/* What is heard of the site `id`; a new entry if there is none. Never NULL. */
 struct site_heard *site_heard(struct api *api, uint32_t id);
 bool site_is_connected(const struct site_heard *heard, ha_time now);
 
@@ -28,11 +28,11 @@ int site_caller(const struct api *api, struct ctl_call *call);
 void active_tell(struct api *api, const struct site_config *site, json_t *say);
 /* How long until it is to say that again. */
 unsigned int active_pause_ms(const struct api *api);
-/* The core acts on it at once: another configuration may be in force afterwards. */
+/* The core hears the other site at once: another configuration may be in force afterwards. */
 void active_heard(struct api *api, const struct site_config *site, const json_t *said);
 /* What PeerDemote is to be called with now, for an order of here; NULL: nothing. */
 json_t *active_say(struct api *api, const struct site_config *site);
-/* Its answer, if that is one. */
+/* Takes the other site's answer to PeerDemote. False: no such answer is awaited. */
 bool active_answered(struct api *api, const struct site_config *site, const json_t *parameters);
 void active_progress(struct api *api, ha_time now);
 bool active_gone(struct api *api, const struct ctl_call *call);
@@ -41,10 +41,10 @@ bool active_gone(struct api *api, const struct ctl_call *call);
 
 /* `term`: of the role that it is to change; 0: of any. */
 void role_order_ask(struct api *api, struct ctl_call *call, json_t *parameters, uint32_t term);
-/* Whoever gave it, to be answered. NULL: there is none. */
+/* Ends the order, and returns its call, to be answered. NULL: there is none. */
 struct ctl_call *role_order_end(struct api *api);
-/* One that only the other site can carry out, as the core has found: it is asked. False: it is
- * none of these. */
+/* Asks the other site for a promotion that, as the core has found, only it can carry out. False:
+ * the command is no such one. */
 bool role_order_pass_on(struct api *api, struct ctl_call *call, const struct command *command,
 			enum answer_code code);
 /* Says why an order about the sites was refused. False: it is for a reason that any order has. */

@@ -245,8 +245,7 @@ static void add_row(struct api *api, struct status_answer *status)
 	status->list++;
 }
 
-/* The newest order comes first: a row may know of a newer one, and who gives a command by the older
- * one is refused. */
+/* One piece of the status: first the head, then a few rows of the lists at a time. */
 static enum answer_state status_piece(struct api *api, struct ctl_answer *answer)
 {
 	struct status_answer *status = (struct status_answer *)answer;

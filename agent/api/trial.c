@@ -7,13 +7,13 @@
 
 #define AGAIN_US USEC_PER_SEC
 
-/* What ends it. */
+/* The kind of request that ends the fault of `command`. */
 static uint8_t undo_of(const struct command *command)
 {
 	return command->kind == REQUEST_NODE_STOP ? REQUEST_NODE_START : REQUEST_MONITOR_UNFAIL;
 }
 
-/* As the core knows it; false: it has gone with another configuration. */
+/* The request that undoes a trial; false: its monitor has gone with another configuration. */
 static bool find(const struct api *api, const struct trial *t, struct request *ret)
 {
 	int i = t->undo == REQUEST_NODE_START

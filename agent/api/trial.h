@@ -11,10 +11,10 @@
 
 #include "agent/api/command.h"
 
-/* Hands it to the core, as command_enter(). */
+/* Hands the command that makes a fault to the core, as command_enter() does. */
 void trial_enter(struct api *api, struct ctl_call *call, json_t *parameters,
 		 const struct command *command);
-/* An order that ends one, so nothing is left to do for it. */
+/* If `command` ends the fault of a trial, that trial is forgotten: nothing is left to undo. */
 void trials_ended(struct api *api, const struct command *command);
 void trials_client_gone(struct api *api, const void *client);
 void trials_progress(struct api *api, ha_time now);

@@ -19,7 +19,7 @@ static bool is_there(const struct config *config, uint32_t id)
 	return config_volume_by_id(config, id) >= 0;
 }
 
-/* Of the volume or database whose copy has a problem, or has it no more; 0: another event. */
+/* The id of the volume or database whose copy has a problem, or no more; 0: another event. */
 static uint32_t id_of(const struct config *config, const struct event *event)
 {
 	if (event->id == EVENT_VOLUME_PROBLEM || event->id == EVENT_VOLUME_WORKS)
@@ -107,7 +107,7 @@ static json_t *snapshots_json(const struct api *api, uint32_t id)
 	return snapshots;
 }
 
-/* Of a copy that can be used all the same, such as one that cannot get larger; -1: none has any. */
+/* A node whose copy has a trouble, perhaps one that leaves it usable (it cannot grow); -1: none. */
 static int find_trouble(const struct verdict_volume *fact)
 {
 	unsigned int n;

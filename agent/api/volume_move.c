@@ -162,7 +162,7 @@ static bool is_gone(const struct config *config, const char *node)
 	return config_find_node(config, node) < 0;
 }
 
-/* It is there, and the data can come from the copy that stays. */
+/* The new copy is there, and the data can come from the copy that stays. */
 static bool is_made(const struct api *api, uint8_t index, const struct volume_report *report)
 {
 	const struct config *config = api->host->config;
@@ -172,7 +172,8 @@ static bool is_made(const struct api *api, uint8_t index, const struct volume_re
 	       is_served_by(api, index, who_stays(config, volume, volume->from));
 }
 
-/* Not for a moment only, and it takes no part yet. Who waits was told why (volume_moved.c). */
+/* The new copy has had a problem for a while, and takes no part yet. Who waits was told why
+ * (volume_moved.c). */
 static bool cannot_be_made(struct api *api, uint8_t index, const struct volume_report *report)
 {
 	struct volume_deleted *seen = &api->unmade[index];
@@ -250,7 +251,7 @@ void volumes_move(struct api *api, ha_time now)
 
 /* ---- the method ---- */
 
-/* A group of the file that uses it may have a list of nodes. */
+/* The volume's group may run on `node`: one that people wrote has its own list of nodes. */
 static bool can_run(const struct config *config, uint16_t group, uint8_t node)
 {
 	const struct group_config *g = group < config->n_groups ? &config->groups[group] : NULL;

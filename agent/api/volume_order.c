@@ -140,7 +140,7 @@ static int set_nodes(struct order *order, const struct config *config, struct vo
 				      "a volume needs two nodes that run groups");
 }
 
-/* By the first try, though its answer was lost. */
+/* The volume was created by this order's first try, though the answer was lost. */
 static bool is_created(const struct order *order, const struct config *config)
 {
 	for (uint8_t i = 0; order->id && i < config->n_volumes; i++)
@@ -150,7 +150,7 @@ static bool is_created(const struct order *order, const struct config *config)
 	return false;
 }
 
-/* Some clients choose it. */
+/* Gives the volume its id: a new one, or the one that the client has chosen. */
 static int set_id(struct order *order, struct config *config, struct volume_config *volume)
 {
 	json_int_t wanted = json_integer_value(given(order, "id"));
@@ -170,7 +170,7 @@ static int set_id(struct order *order, struct config *config, struct volume_conf
 	return 0;
 }
 
-/* Of one whose data are given up, but not gone on all nodes yet: that may take for ever. */
+/* Frees the name of a purged volume that is not gone on all nodes yet: that may take for ever. */
 static void free_name(struct config *config, const char *name)
 {
 	int i = config_find(config, CONFIG_VOLUME, name);
@@ -234,7 +234,7 @@ static json_t *reply_created(const struct order *order, uint64_t job)
 
 /* ---- modify, delete, restore ---- */
 
-/* What a volume at another site depends on. */
+/* Refuses the order if the volume is paired: the other site depends on what it would change. */
 static int check_pair(struct order *order, const struct config *config,
 		      const struct volume_config *volume, const char *what)
 {
@@ -270,7 +270,7 @@ void volume_resize(struct api *api, json_t *parameters)
 	order_enter(api, NULL, parameters, &(struct order){.edit = modify});
 }
 
-/* By a resource of the file: that is for people to change. */
+/* Refuses the order if a resource that people wrote uses the volume: that is for them to change. */
 static int check_unused(struct order *order, const struct config *config, uint8_t volume)
 {
 	uint16_t resource = config_volume_resource(config, volume);
@@ -364,7 +364,7 @@ uint64_t volume_back_value(const char *snapshot)
 
 /* ---- by themselves ---- */
 
-/* What could not be made: nobody was ever given it. It can be restored like others. */
+/* Deletes a volume that could not be made, and that nobody was given. It can still be restored. */
 static int take_back(struct order *order, struct config *config)
 {
 	struct volume_config *volume = order_volume(order, config);
@@ -381,7 +381,7 @@ static bool is_over(const struct volume_config *volume)
 	return volume->deleted_s && !volume->purged_s && volume->deleted_s + KEPT_S < now_s();
 }
 
-/* Not if it was restored meanwhile. */
+/* Gives up the data of a volume that was deleted long ago, unless it was restored meanwhile. */
 static int purge(struct order *order, struct config *config)
 {
 	struct volume_config *volume = order_volume(order, config);
@@ -405,7 +405,7 @@ static int forget(struct order *order, struct config *config)
 	return 0;
 }
 
-/* None of its nodes has a copy, and all of them are here, if that is asked for. */
+/* No member has a copy of the volume any more. `all`: and all of its nodes are members. */
 static bool is_gone(const struct api *api, uint8_t volume, bool all)
 {
 	const struct verdict_volume *fact = &api->facts->volumes[volume];
@@ -554,7 +554,8 @@ enum job_state volume_job_look(struct api *api, const struct job *job, uint8_t *
 
 /* ---- the methods ---- */
 
-/* For a node that is to be removed. Who is here removes its copy first: nobody would, later. */
+/* Forgets a purged volume without its absent nodes, so that one of them can be removed. Members
+ * remove their copies first: nobody would, later. */
 static void forget_now(struct api *api, struct ctl_call *call, json_t *parameters, uint8_t i)
 {
 	const struct volume_config *volume = &api->host->config->volumes[i];

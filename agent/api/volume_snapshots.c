@@ -54,7 +54,7 @@ static void add_to_copies(struct steps *steps, uint8_t volume, enum volume_order
 			steps_add(steps, (uint8_t)n, what, name, false);
 }
 
-/* Of all complete copies, while whoever writes is held. */
+/* Steps for a snapshot of all complete copies, while whoever writes is held. */
 static void add_snapshots(struct steps *steps, uint8_t volume, const char *name)
 {
 	struct api *api = steps->api;

@@ -202,7 +202,7 @@ void ctl_volume_modify(struct ctl_call *call, json_t *parameters, void *userdata
 
 /* ---- the end of a split ---- */
 
-/* Its copy stays cut off, whatever is done with it: rule U4. NODE_NONE: all take part. */
+/* A node with a copy that is no member: its copy stays cut off (U4). NODE_NONE: there is none. */
 static uint8_t who_is_out(const struct api *api, const struct verdict_volume *fact)
 {
 	unsigned int n;
@@ -299,7 +299,7 @@ void ctl_volume_heal(struct ctl_call *call, json_t *parameters, void *userdata)
 
 /* ---- old data ---- */
 
-/* As the core counts it; -1: there is no database of that name. */
+/* The index of a database among the core's volumes; -1: there is none of that name. */
 static int find_database(const struct config *config, const char *name)
 {
 	for (uint8_t i = 0; name && i < config->n_databases; i++)

@@ -239,7 +239,7 @@ static int keep(struct apply *a)
 	return r;
 }
 
-/* Into apply->pending, or nothing is. */
+/* Loads and checks `text`, and makes it apply->pending. -EINVAL: `report` says why not. */
 static int take_text(struct apply *a, const char *text, struct config_report *report)
 {
 	struct config *config = NULL;

@@ -33,7 +33,7 @@ struct apply {
 	struct host *host;
 	struct files *files;
 	const struct net *net; /* set by who made it */
-	bool lasts;	       /* likewise: what runs here would go on without this process (K16) */
+	bool lasts;	       /* by step.c: what runs here would outlive this process (K16) */
 
 	/* in force */
 	char path[PATH_MAX]; /* of the configuration file */
@@ -45,8 +45,8 @@ struct apply {
 	/* edited.c */
 	char *former; /* the text that was in force before; NULL: not known */
 	sd_event_source *watch;
-	ha_time look_at;    /* what the file says */
-	uint64_t file_hash; /* that; 0: it has errors */
+	ha_time look_at;    /* when the file is read again */
+	uint64_t file_hash; /* of what the file says; 0: it has errors */
 	bool edited;	    /* by hand: it says something else than what is in force */
 
 	/* to be applied */
@@ -125,7 +125,7 @@ _must_check_ bool apply_is_due(const struct apply *apply, ha_time now);
  * this process may end.
  */
 _must_check_ bool apply_hand_on(struct apply *apply, ha_time now);
-/* It was: host->config is what was apply->pending. */
+/* The change is made: host->config is what was apply->pending. */
 void apply_done(struct apply *apply, ha_time now);
 /* The configuration could not be installed: it is tried again. */
 void apply_failed(struct apply *apply, ha_time now, const char *why);
@@ -145,8 +145,8 @@ _must_check_ bool apply_dispatch(struct apply *apply, ha_time now);
 _must_check_ bool apply_can_take(const struct host *host, const struct config *config, uint8_t node,
 				 bool leave, char why[APPLY_PROBLEM]);
 
-/* successor.c: core_regroups() of it, and whom it removes; and pending_reasons, and who can take
- * what is pending. */
+/* successor.c: core_regroups() of `config`, and whom it removes. apply_judge() sets
+ * pending_reasons, and who can take what is pending. */
 _must_check_ int apply_regroups(const struct host *host, const struct config *config);
 node_mask apply_removes(const struct host *host, const struct config *config);
 /* The cluster has agreed on a configuration without this node: it is written, and the next process
@@ -157,8 +157,8 @@ _must_check_ int apply_judge(struct apply *apply, const struct config *config);
 /* Why a configuration is not applied: in the status, and an event once for each generation and
  * reason. */
 void apply_problem(struct apply *apply, uint64_t generation, uint64_t hash, const char *why);
-/* edited.c: whether the file was changed by hand; and what a person should know of who applies what
- * is pending. */
+/* edited.c: whether the file was changed by hand; and warnings for the person who applies what is
+ * pending. */
 void apply_watch_file(struct apply *apply);
 void apply_look_at_file(struct apply *apply, ha_time now);
 void apply_check_edits(const struct apply *apply, struct config_report *report);

@@ -29,7 +29,7 @@ static void on_compared(void *userdata, bool ok, const char *answer, size_t)
 	a->edited = a->file_hash != a->host->config->hash && !a->install_due && !a->installing;
 }
 
-/* By what it says, not by its bytes: whoever changes a comment has changed nothing. */
+/* Compares the file by what it says, not by its bytes: a changed comment changes nothing. */
 void apply_look_at_file(struct apply *a, ha_time now)
 {
 	const struct files_job job = {
@@ -60,7 +60,7 @@ static int on_change(sd_event_source *, const struct inotify_event *event, void 
 	return 0;
 }
 
-/* Without it nobody is told, and that is all. */
+/* If the file cannot be watched, nobody is warned of changes by hand, and that is all. */
 void apply_watch_file(struct apply *a)
 {
 	char folder[PATH_MAX];
@@ -95,7 +95,7 @@ static unsigned int count_common(const char *text, const char *other, const char
 	return count;
 }
 
-/* What was different before the last change, and would be so again. */
+/* Warns if the pending configuration takes back something that the last change made. */
 static void check_return(const struct apply *a, struct config_report *report)
 {
 	_cleanup_free_ struct config_report *ignored = calloc(1, sizeof *ignored);

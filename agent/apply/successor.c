@@ -63,7 +63,7 @@ static bool may_still_run(const struct host *host, node_mask removed)
 	return false;
 }
 
-/* Rule J9: that its lease has ended is not enough. */
+/* Rule J9: a node outside the view is not known to be off. That its lease ended is not enough. */
 static bool is_any_on(const struct host *host)
 {
 	struct core_self_info self;
@@ -80,7 +80,7 @@ static bool is_any_on(const struct host *host)
 	return false;
 }
 
-/* Rule J9. */
+/* Why `takeover` cannot change while groups run (rule J9). */
 static const char *no_takeover(const struct config *from, const struct config *to)
 {
 	for (uint8_t n = 0; from->takeover == TAKEOVER_FENCE && n < from->n_nodes; n++)
@@ -155,7 +155,7 @@ static void on_removed(void *userdata, bool ok, const char *why)
 		log_err("this node was removed, but its configuration file cannot say so: %s", why);
 }
 
-/* Not before: until then it can be started again. */
+/* A removed node ends only when the cluster has agreed: until then it can be started again. */
 void apply_end_removed(struct apply *a, ha_time now)
 {
 	struct core_cluster_info info;

@@ -18,7 +18,7 @@ struct fencing *fencing_free(struct fencing *fencing);
 
 /* CORE_ACTION_FENCE and CORE_ACTION_FENCE_CANCEL. */
 void fencing_action(struct fencing *fencing, const struct core_action *action);
-/* The heartbeats of a node are late: if it has no power, that is known when an order waits. */
+/* A node's heartbeats are late: its power is read now, to be known by the time an order waits. */
 void fencing_late(struct fencing *fencing, uint8_t target);
 /* An order of the core waits before it begins, so that two nodes do not fence each other. */
 void fencing_waits(struct fencing *fencing, uint8_t target);
@@ -43,9 +43,9 @@ struct fence_order_by_hand {
 };
 
 /*
- * Begins it: OFF, ON, RESET and CYCLE go level by level until one has done it; TEST and STATUS
- * look at all levels, and `ok` says that each device did answer. 0: `end` follows, never from
- * within this call. -EBUSY: something is being done to the target already; -ENODEV: it has no
+ * Begins the order: OFF, ON, RESET and CYCLE go level by level until one has done it; TEST and
+ * STATUS look at all levels, and `ok` says that each device did answer. 0: `end` follows, never
+ * from within this call. -EBUSY: something is being done to the target already; -ENODEV: it has no
  * device; -EINVAL: no such node, or ON of this one; -errno. `why` has a sentence.
  */
 #define FENCE_WHY 192

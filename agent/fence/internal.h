@@ -12,7 +12,7 @@ enum fence_job_kind {
 	FENCE_JOB_HAND, /* an operator's */
 	FENCE_JOB_SELF, /* a final action */
 	FENCE_JOB_CHECK,
-	FENCE_JOB_LOOK, /* whether it is off already, while an order waits */
+	FENCE_JOB_LOOK, /* whether the target is off already, while an order waits */
 };
 
 /* One run of the process, for one level. */
@@ -48,7 +48,7 @@ struct fence_job {
 	uint8_t power; /* STATUS: of the levels before */
 };
 
-/* A node was read before it counted as unreachable. */
+/* A reading of a node's power, made before the node counted as unreachable. */
 struct fence_early {
 	ha_time began; /* HA_TIME_ZERO: never */
 	uint64_t incarnation;
@@ -64,7 +64,7 @@ struct fencing {
 	ha_time check_at[NODES_MAX]; /* by target */
 	struct fence_early early[NODES_MAX];
 	ha_time on_at[NODES_MAX];   /* it is switched on again; HA_TIME_ZERO: it is not */
-	ha_time look_at[NODES_MAX]; /* it is read again, while an order waits; likewise */
+	ha_time look_at[NODES_MAX]; /* its power is read again, while an order waits; likewise */
 	uint32_t jitter;
 	bool cut_off; /* this node could not get its storage back, which was said (X14) */
 

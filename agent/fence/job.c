@@ -207,7 +207,7 @@ bool fence_job_find_order(const struct fencing *fencing)
 	return false;
 }
 
-/* What it did not say itself. */
+/* Completes the job's `end` by how its process ended: a success needs its word and a good exit. */
 static void complete(struct fence_job *job, const struct proc_end *how)
 {
 	struct fence_end *end = &job->end;

@@ -170,7 +170,7 @@ static uint8_t join_power(uint8_t a, uint8_t b)
 	return a == FENCE_READ_OFF || b == FENCE_READ_OFF ? FENCE_READ_OFF : FENCE_READ_UNKNOWN;
 }
 
-/* False: that was the last one. */
+/* Goes on with the next level, if the order needs one. False: the order ends with this level. */
 static bool next_level(struct fencing *fencing, struct fence_job *job)
 {
 	struct fence_job next = {
@@ -210,7 +210,8 @@ static void finish(struct fencing *fencing, struct fence_job *job)
 		job->order.end(end, job->order.userdata);
 }
 
-/* The target was off at some time since then. By a person's order it is to stay off (rule X12). */
+/* Tells the core that the target was off at some time after `since`. By a person's order it is to
+ * stay off (rule X12). */
 static void prove(struct host *host, uint8_t target, uint64_t incarnation, ha_time since,
 		  bool by_person)
 {

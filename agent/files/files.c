@@ -52,7 +52,7 @@ int files_new(struct host *host, struct files **ret)
 	return 0;
 }
 
-/* The process ends by that, unless it works. */
+/* A process that stays ends when its line is closed, unless it works. */
 static void close_line(struct lane *lane)
 {
 	lane->source = sd_event_source_disable_unref(lane->source);
@@ -137,7 +137,7 @@ static int start_process(struct lane *lane)
 	return r;
 }
 
-/* To the process that has done the job before, if it is still there. */
+/* Gives the first job to the process that did the one before, if still there, or to a new one. */
 static int run(struct lane *lane)
 {
 	const struct waiting *first = &lane->job[0];
@@ -221,7 +221,7 @@ int files_run(struct files *files, const struct files_job *job)
 
 /* ---- ends ---- */
 
-/* What it left in the memory; allocated, terminated. */
+/* What the job left in the shared memory; allocated, terminated. */
 static char *read_answer(int fd, size_t *ret_n)
 {
 	char *text = malloc(ANSWER_MAX + 1);
@@ -257,7 +257,7 @@ static void lane_ended(struct lane *lane, const struct proc_end *end)
 		finish(lane, false, text, strlen(text));
 }
 
-/* False: it has told none. */
+/* The exit code that a process that stays has told on its line. False: it has told none. */
 static bool read_result(const struct lane *lane, struct proc_end *ret)
 {
 	int code;

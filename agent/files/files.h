@@ -66,10 +66,10 @@ int files_main(int argc, char **argv);
 #define FILES_STAY_US (2 * USEC_PER_SEC)
 #define FILES_GONE    65 /* exit code of one that has got no other job */
 
-/* Does that, tells its exit code through its standard output, a SOCK_SEQPACKET, and does what it is
- * given there. */
+/* Runs files_main(), tells its exit code through standard output, a SOCK_SEQPACKET, and does the
+ * further jobs that it is given there. */
 int files_stay(int argc, char **argv);
-/* Gives it another job. -errno: it is gone, or `args` are too long. */
+/* Gives a process that stays another job. -errno: it is gone, or `args` are too long. */
 _must_check_ int files_order(int line, int memory, char *const *args);
 
 /* What config.applied says. -ENOENT, -EBADMSG. */

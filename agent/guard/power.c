@@ -17,7 +17,7 @@
 #include <systemd/sd-bus.h>
 
 #define LOGIND_TIMEOUT_US (10 * USEC_PER_SEC)
-/* Until it is tried again; twice as long after each failure. */
+/* The pause until a failed action is tried again; twice as long after each failure. */
 #define AGAIN_MIN_US (10 * USEC_PER_SEC)
 #define AGAIN_MAX_US (300 * USEC_PER_SEC)
 
@@ -74,7 +74,7 @@ static void say(struct host *host, const struct core_action *action, enum event_
 	host->record(host, &event);
 }
 
-/* The agent was told to leave for that, and has not come back since. */
+/* The node is leaving for the last power action, or has left, and has not come back since. */
 static bool is_still_due(const struct power *power)
 {
 	struct core_self_info self;
@@ -109,7 +109,8 @@ static void power_done(uint32_t, const struct proc_end *end, void *userdata)
 		try_later(userdata, end->text);
 }
 
-/* Nobody else would finish it: all others take this node for switched off in good order. */
+/* Runs the power action, again later if it fails. Nobody else would finish it: all others take this
+ * node for switched off in good order. */
 static void run(struct power *power)
 {
 	const struct host *host = power->host;

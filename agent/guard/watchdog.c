@@ -149,7 +149,7 @@ static void refuse(struct own_watchdog *own, int r, char error[EVENT_TEXT_SIZE])
 	own->host->warn(own->host, "no watchdog: %s", error);
 }
 
-/* Groups of which the configuration says that the watchdog enforces their leases. */
+/* Returns `r` if a group relies on the watchdog to enforce its lease, else 0. */
 static int is_needed(const struct own_watchdog *own, int r)
 {
 	for (uint16_t g = 0; g < own->host->config->n_groups; g++) {

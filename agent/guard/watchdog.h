@@ -36,8 +36,8 @@ struct watchdog_status {
 void watchdog_status(const struct own_watchdog *own, ha_time now, struct watchdog_status *ret);
 
 /*
- * W1: opens it, or takes over one that the former agent left ticking. Everything is said there.
- * -errno only if something here must not run without one.
+ * W1: opens the watchdog, or takes over one that the former agent left ticking. Everything is said
+ * there. -errno only if something here must not run without one.
  */
 _must_check_ int watchdog_start(struct own_watchdog *own);
 /* W2, at the end of a turn. `progress`: the core was stepped, and nothing is overdue. */
@@ -48,7 +48,7 @@ void watchdog_end(struct own_watchdog *own, bool in_order);
 /* This process is about to execute itself again: the device stays open. */
 void watchdog_hand_over(struct own_watchdog *own);
 
-/* Final actions (W5). False: there is none. */
+/* The final action watchdog-reset (W5). False: no watchdog is armed. */
 _must_check_ bool watchdog_reset(struct own_watchdog *own);
 /* The watchdog will not be fed again either; the caller panics too. */
 void watchdog_panic(struct own_watchdog *own);

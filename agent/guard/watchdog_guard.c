@@ -48,7 +48,7 @@ uint64_t guard_left_us(const struct guard *guard, ha_time now)
 	return gone < timeout_us(guard) ? timeout_us(guard) - gone : 0;
 }
 
-/* One that was taken over may have another time: to set it feeds it too, so only now. */
+/* A device that was taken over may have another timeout: setting it feeds too, so only now. */
 static int feed(struct guard *g)
 {
 	int r = g->device.wanted_s == g->timeout_s ? watchdog_feed(&g->device)

@@ -58,7 +58,7 @@ void guard_reset(struct guard *guard);
 /* The same; and if the device can, the kernel panics a second before. False: it cannot. */
 bool guard_panic(struct guard *guard);
 
-/* W4: it is told to stop. The caller knows that this is the end, in good order. */
+/* W4: the device is told to stop. The caller knows that this is the end, in good order. */
 void guard_close(struct guard *guard);
 
 #endif

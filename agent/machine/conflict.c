@@ -41,7 +41,8 @@ static bool is_served_elsewhere(const struct conflicts *c, uint16_t resource, ha
 	       info.current != c->host->self && info.intent.owner == info.current;
 }
 
-/* Rule K17: each time that a program puts it back it tells the whole network. */
+/* Rule K17: mutes a floating IP that another program keeps putting back here while its group runs
+ * elsewhere: each time would tell the whole network. */
 static void mute(struct conflicts *c, uint16_t i, ha_time now)
 {
 	const struct net_fip_config *fip = address_of(c, i);
@@ -129,11 +130,11 @@ bool conflicts_any(const struct conflicts *c, uint16_t resource, bool theirs)
 	}
 }
 
-/* ---- starts that failed for it ---- */
+/* ---- starts that failed since another host had the address ---- */
 
 #define AWAIT_BIT     0x40000000u /* of the operation: the core leaves it free */
 #define AWAIT_WAIT_US (200 * USEC_PER_MSEC)
-/* One that comes and goes is left to the core, which tries ever more rarely (rule G20). */
+/* A rival that comes and goes is left to the core, which tries ever more rarely (rule G20). */
 #define FREED_US (300 * USEC_PER_SEC)
 
 void conflicts_await(struct conflicts *c, uint16_t group, bool failed)

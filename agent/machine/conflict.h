@@ -15,11 +15,11 @@ struct conflicts {
 	struct net *net;
 	struct kernel_path *kernel;
 	bool muted[RESOURCES_MAX];
-	bool told[RESOURCES_MAX]; /* the core, that it is here */
+	bool told[RESOURCES_MAX]; /* the core was told that the address is here */
 	/* by group: it failed here, and somebody else has a floating IP of it */
 	struct resources *resources; /* who ask for it */
 	bool taken[GROUPS_MAX];
-	ha_time freed[GROUPS_MAX]; /* it had gone then; ZERO: never */
+	ha_time freed[GROUPS_MAX]; /* when the other user had gone; ZERO: never */
 	unsigned int named;	   /* hosts that were looked for, in this look */
 };
 
@@ -31,9 +31,9 @@ bool conflicts_any(const struct conflicts *conflicts, uint16_t resource, bool th
 void conflicts_explain(struct conflicts *conflicts, uint16_t group,
 		       char ret[static EVENT_TEXT_SIZE]);
 /* While a group is down that has failed here: asks who else has its floating IPs, and tells the
- * core when the last one has gone. `failed`: it is so. */
+ * core when the last one has gone. `failed`: the group is such a one now. */
 void conflicts_await(struct conflicts *conflicts, uint16_t group, bool failed);
-/* False: this is no answer to that. */
+/* Takes the answer to a question of conflicts_await(). False: `event` is none. */
 bool conflicts_answered(struct conflicts *conflicts, const struct core_event *event);
 /* Resources have other numbers now. */
 void conflicts_reload(struct conflicts *conflicts);

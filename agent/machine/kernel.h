@@ -15,7 +15,7 @@ struct kernel_path {
 	struct host *host;
 	struct net *net;
 	struct hb_kernel *programs;  /* NULL: the agent does without */
-	int refused;		     /* -errno: why; 0: it does not, or is to */
+	int refused;		     /* -errno: why it does; 0: it has them, or they are off */
 	char problem[HB_ERROR_SIZE]; /* the same in words */
 	uint64_t incarnation;	     /* that peers' probes are told; 0: none yet */
 	uint64_t sequence;	     /* of the last vector */
@@ -32,15 +32,15 @@ struct kernel_path {
  */
 _must_check_ int kernel_start(struct kernel_path *kernel);
 /*
- * Instead of that: goes on with the lease that a killed agent of this incarnation had (rule K16).
- * -errno: there is no such lease any more, and kernel_start() is to be called.
+ * Instead of kernel_start(): goes on with the lease that a killed agent of this incarnation had
+ * (rule K16). -errno: there is no such lease any more, and kernel_start() is to be called.
  */
 _must_check_ int kernel_resume(struct kernel_path *kernel, uint64_t incarnation, ha_time until,
 			       uint64_t number);
-/* Events and warnings about that, once events can be kept. */
+/* Events and warnings about how the start went, once events can be kept. */
 void kernel_say(struct kernel_path *kernel);
 void kernel_stop(struct kernel_path *kernel);
-/* Before that, if nothing runs here any more: people may start units by hand (rule K18). */
+/* Before kernel_stop(), if nothing runs here any more: people may start units by hand (K18). */
 void kernel_release(struct kernel_path *kernel);
 /* `holdfastd --cleanup`: a dead agent's floating IPs are gone. */
 void kernel_forget(void);
@@ -72,7 +72,7 @@ void kernel_sent(struct kernel_path *kernel, const struct vector *v, ha_time now
 /* Rule K12. Before floating IPs are added, as the guard of net/; after one was removed. */
 void kernel_protect(struct kernel_path *kernel, struct net_guarded *list, size_t n);
 void kernel_unprotect(struct kernel_path *kernel, const struct net_fip_config *fip);
-/* Rule K17: it answers nobody from here, though others have put it on an interface. False: no. */
+/* Rule K17: `fip` answers nobody from here, though others put it on an interface. False: failed. */
 bool kernel_mute(struct kernel_path *kernel, const struct net_fip_config *fip);
 /* NULL: all that are muted. */
 void kernel_unmute(struct kernel_path *kernel, const struct net_fip_config *fip);
@@ -89,7 +89,7 @@ bool kernel_enforces_group(const struct kernel_path *kernel, uint16_t group);
  * `why`: there is none. */
 _must_check_ int kernel_offer(const struct kernel_path *kernel, char ret[static PATH_MAX],
 			      char why[HB_ERROR_SIZE]);
-/* It is in force for what this process sends and receives; else `why` says why not. */
+/* The lease is enforced on what `process` sends and receives; else `why` says why not. */
 bool kernel_holds(const struct kernel_path *kernel, pid_t process, char why[HB_ERROR_SIZE]);
 
 /* agent/api/kernel.c */

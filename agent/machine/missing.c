@@ -100,7 +100,7 @@ void missing_look(struct missing *m, ha_time now)
 	job.text = question;
 	job.n = strlen(question);
 	m->hash = m->host->config->hash;
-	m->asked = files_run(m->files, &job) >= 0; /* else it is tried again then */
+	m->asked = files_run(m->files, &job) >= 0; /* else it is tried again at look_at */
 }
 
 const char *missing_text(const struct missing *m, uint16_t resource, bool runs)

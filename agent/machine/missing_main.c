@@ -25,7 +25,7 @@ static void look_for_device(const char *number, const char *path, FILE *answer)
 		(void)fprintf(answer, "%s %s: there is no such device\n", number, path);
 }
 
-/* For whom it was mounted: what only root may use is no room for a database. */
+/* Counts the room of ordinary users: what only root may use is no room for a database. */
 static void look_for_room(const char *number, const char *path, FILE *answer)
 {
 	struct statvfs fs;

@@ -33,7 +33,7 @@ static void note(struct finding *finding, enum group_obstacle obstacle, const ch
 	(void)snprintf(finding->text, sizeof finding->text, "%.*s", EVENT_TEXT_SIZE - 1, text);
 }
 
-/* A link leads to it, or none is asked for. */
+/* A link leads to the floating IP, or none is asked for. */
 static bool is_linked(const struct obstacles *o, const struct net_fip_config *fip,
 		      const struct net_place *place)
 {
@@ -63,7 +63,7 @@ static void describe_loss(const struct reach *reach, const struct resource_confi
 			      uplinks[i]);
 }
 
-/* 0 is about links only: an address that is away for a moment moves nothing either. */
+/* A link_timeout of 0 is about links only: an address that is away for a moment moves nothing. */
 static uint64_t patience_us(const struct net_fip_config *fip)
 {
 	return fip->link_timeout_us ? fip->link_timeout_us : BACK_US;
@@ -100,8 +100,8 @@ static void note_change(struct reach *reach, bool lost, ha_time now)
 	reach->since = now;
 }
 
-/* Where others keep removing it, or the kernel refuses it, until the group has to go, that is so
- * after it has gone, too. */
+/* An address that others keep removing, or the kernel refuses, until its group has to go, counts as
+ * unreached for long after the group has gone, too. */
 static void note_reach(struct reach *reach, const struct net_fip_config *fip, bool linked,
 		       int error, ha_time now)
 {
@@ -170,7 +170,7 @@ static bool may_run_here(const struct host *host, const struct group_config *gro
 	return false;
 }
 
-/* Rule G44. */
+/* Rule G44: the instance of a resource that runs on all nodes does not run here. */
 static void note_instance(const struct obstacles *o, uint16_t i, struct finding *finding)
 {
 	char text[EVENT_TEXT_SIZE];
@@ -181,7 +181,7 @@ static void note_instance(const struct obstacles *o, uint16_t i, struct finding 
 	note(finding, OBSTACLE_MISSING, text);
 }
 
-/* Rule G48. */
+/* Rule G48: the instance here must not be promoted yet. */
 static void note_wait(const struct obstacles *o, uint16_t i, struct finding *finding)
 {
 	char text[2 * EVENT_TEXT_SIZE];

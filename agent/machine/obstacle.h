@@ -9,8 +9,8 @@
 #include "agent/machine/missing.h"
 #include "include/store.h"
 
-/* What a node last said of one; node NODE_NONE: why a start or stop of the group failed
- * last, anywhere. */
+/* What a node last said of an obstacle of a group; node NODE_NONE: why a start or stop of the group
+ * failed last, anywhere. */
 #define OBSTACLE_WORDS_MAX 64 /* of more than that, only the kind is told */
 struct obstacle_word {
 	uint16_t group;
@@ -49,7 +49,7 @@ void obstacles_note(struct obstacles *obstacles, const struct event *event);
 /* Groups and resources have other numbers now. */
 void obstacles_reload(struct obstacles *obstacles);
 void obstacles_recall(struct obstacles *obstacles, struct store *store);
-/* The words for one that there is; NULL: not known. Good until the next event. */
+/* What `node` said of its obstacle for `group`; NULL: not known. Good until the next event. */
 const char *obstacles_text(const struct obstacles *obstacles, uint16_t group, uint8_t node);
 
 #endif

@@ -18,7 +18,7 @@ struct ports {
 _must_check_ int ports_check(struct ports *ports);
 /* Events for what ports_check() found. */
 void ports_say(struct ports *ports);
-/* Now and then: those that were got since. */
+/* Called now and then: says which held ports this agent has got since. */
 void ports_look(struct ports *ports);
 
 #endif

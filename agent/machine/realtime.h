@@ -11,7 +11,7 @@
 
 /* SCHED_RR for this process; what it starts later begins as normal processes. -errno. */
 _must_check_ int realtime_schedule(void);
-/* Undoes it, for what is executed in the place of this process. */
+/* Back to normal scheduling and unlocked memory, for what is executed in this process's place. */
 void realtime_end(void);
 /* Locks every page that is or will be in use, and brings in those that a failover needs. -errno. */
 _must_check_ int realtime_lock_memory(void);

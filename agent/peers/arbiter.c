@@ -163,7 +163,7 @@ static int open_socket(struct arbiters *a, bool v6)
 	return r;
 }
 
-/* One that this node has itself would answer whatever is cut off. */
+/* An arbiter whose address this node has itself would answer whatever is cut off. */
 static bool is_own(const struct arbiters *a, const struct arbiter *arbiter)
 {
 	struct net_fip_config config = {.family = arbiter->to.ss_family};
@@ -175,7 +175,7 @@ static bool is_own(const struct arbiters *a, const struct arbiter *arbiter)
 	return net_is_local(a->net, &config);
 }
 
-/* Of the regular questions; returns whether this is one. */
+/* Counts a regular question, as opposed to a repeated one; returns whether this is one. */
 static bool count(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	if (!ha_time_reached(arbiter->regular_at, now))

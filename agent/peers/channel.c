@@ -139,7 +139,7 @@ void channel_keys(struct channel_process *p, const struct hb_keys *keys)
 	tell(p);
 }
 
-/* Most configurations change nothing of them. */
+/* Most configurations change none of the channel's settings: then the process is not told. */
 void channel_reload(struct channel_process *p)
 {
 	uint64_t told = hash64(HASH64_INIT, &p->settings, sizeof p->settings);

@@ -3,7 +3,7 @@
 
 #include "agent/peers/copy_links.h"
 
-/* Told by the node that has it in use, or by each if none has. */
+/* That a volume has grown is told by the node that has it in use, or by each if none has. */
 static void say_size(struct host *host, uint8_t index, uint64_t before,
 		     const struct volume_report *r)
 {

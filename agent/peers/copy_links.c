@@ -21,8 +21,8 @@ bool copy_links_here(const struct host *host, const struct volume_config *volume
 	return config_copy_of(host->config, volume, host->self) != CONFIG_COPY_NONE;
 }
 
-/* Also of a copy that comes or has gone: that of the one in whose place it is, or which is in its
- * place. */
+/* copy_links_own(), but a copy that comes has the place of the one that it replaces, and one that
+ * has gone the place of the one that replaced it. */
 static int find_place(const struct host *host, const struct volume_config *volume)
 {
 	int own = copy_links_own(host, volume);

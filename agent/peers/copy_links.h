@@ -19,15 +19,15 @@ struct copy_links {
 	ha_time looked_at;
 };
 
-/* The place of its copy here among its copies; -1: there is none. */
+/* The place of this node's copy among the volume's copies; -1: there is none. */
 int copy_links_own(const struct host *host, const struct volume_config *volume);
-/* There is one, or there is to be one, or there was one that is not removed yet. */
+/* This node has a copy, or is to have one, or had one that is not removed yet. */
 bool copy_links_here(const struct host *host, const struct volume_config *volume);
 /* `index` and `n` are left to the caller. `secret`: of the links between copies. */
 void copy_links_settings(struct copy_links *links, const struct host *host,
 			 const struct channel_secret *secret, uint8_t index,
 			 struct volume_settings *ret);
-/* From 0. */
+/* The link that is chosen for volume `id`, from 0. */
 uint8_t copy_links_get(struct copy_links *links, const struct host *host, uint32_t id);
 void copy_links_allow(struct copy_links *links, const struct host *host, uint32_t id, bool may);
 /* `report`: of the copy here; NULL: none. True: it is another link than before. */

@@ -52,7 +52,7 @@ static bool is_here(const struct host *host, const struct database_config *datab
 	return memchr(nodes_of(host->config, database), host->self, VOLUME_COPIES);
 }
 
-/* Of one that is here. */
+/* The other node of a database that has a copy here. */
 static uint8_t other_of(const struct host *host, const struct database_config *database)
 {
 	const uint8_t *nodes = nodes_of(host->config, database);

@@ -88,7 +88,7 @@ static void take_state(struct disk_link *l)
 	fail(l, -EBADMSG, why);
 }
 
-/* One at a time: what it points to is overwritten by the next. */
+/* One message at a time: the core's event points into it, and the next one overwrites it. */
 static bool on_message(void *userdata)
 {
 	struct disk_link *l = userdata;

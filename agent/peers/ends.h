@@ -23,7 +23,7 @@ struct ends {
 	struct end end[VOLUMES_MAX];
 };
 
-/* NULL: nobody has asked for it. `add`: as if nothing were known of it. */
+/* The end of volume `id`; NULL: there is none. `add`: then a blank one is made. */
 struct end *ends_find(struct ends *ends, uint32_t id, bool add);
 /* The program was told just this last. */
 bool ends_told(const struct end *end, const struct volume_pair *pair);
@@ -32,7 +32,7 @@ bool ends_told(const struct end *end, const struct volume_pair *pair);
 void ends_forget(struct ends *ends, const struct host *host);
 /* The program begins anew: it is told again, and what the last one said is over. */
 void ends_restart(struct ends *ends);
-/* Programs of this site may use it, as far as the core is concerned (rule Y5). */
+/* Programs of this site may use the volume, as far as the core is concerned (rule Y5). */
 bool ends_serve(const struct host *host, struct ends *ends, uint8_t volume);
 
 #endif

@@ -19,7 +19,7 @@ void etcd_link_reload(struct etcd_link *link);
 ha_time etcd_link_deadline(const struct etcd_link *link);
 void etcd_link_dispatch(struct etcd_link *link, ha_time now);
 
-/* Asks it once with the settings of any configuration, and waits for that. False: `why` not. */
+/* Asks etcd once with the settings of any configuration, and waits for that. False: `why` not. */
 bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE]);
 
 /* CORE_ACTION_SITE. */

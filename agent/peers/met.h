@@ -19,7 +19,7 @@ struct met {
 
 /* An event of this node, and the number that it gets. */
 void met_note(struct met *met, const struct event *event, uint64_t number);
-/* Is it one that stays here? `incarnation`: of this node. */
+/* Whether this event of ours is not copied to others. `incarnation`: of this node. */
 bool met_keeps(const struct met *met, const struct event_record *record, uint64_t incarnation);
 
 #endif

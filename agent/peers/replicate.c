@@ -250,7 +250,7 @@ static void receive_records(struct replicate *re, uint8_t peer, const struct blo
 	const struct replicate_journal *journal = &re->config.journal;
 	uint64_t newest = journal->newest(re->config.userdata, b->origin);
 
-	/* else it waits for that; a few are confirmed by the next gossip to everybody */
+	/* the sender waits for our word; a few blobs are confirmed by the next gossip to all */
 	if (++re->peers[peer].untold >= REPLICATE_BURST)
 		reply_soon(re, peer, ha_time_add(now, REPLICATE_PACE_US));
 	/* Our own story is told by us. What we forgot (a lost event file) is not taken back, or
@@ -374,7 +374,7 @@ static void dispatch_records(struct replicate *re, ha_time now)
 	re->turn_at = ha_time_add(now, re->config.n_nodes * REPLICATE_SHARE_US);
 }
 
-/* Each says it to each: of many nodes more rarely, since what comes in between is confirmed. */
+/* Each node gossips to each: of many nodes more rarely, since what comes between is confirmed. */
 static uint64_t gossip_period_us(const struct replicate *re)
 {
 	return REPLICATE_GOSSIP_US * (1 + re->config.n_nodes / REPLICATE_GOSSIP_NODES);

@@ -89,7 +89,7 @@ void sites_record_secret(const struct site_process *p, const struct site_config 
 
 /* ---- settings ---- */
 
-/* Those that can be read. */
+/* The addresses of the site, as far as they can be parsed. */
 static void fill_addresses(const struct site_config *site, struct site_link *link)
 {
 	char text[SITE_PLACE_SIZE];

@@ -27,7 +27,7 @@ void sites_use(struct site_process *process, const struct site_key *key);
 
 /* Volumes, by id, whose data this node sends or takes now; others are cut off. */
 void sites_carry(struct site_process *process, const uint32_t *ids, size_t n);
-/* What was said last of one of them; NULL: nothing. */
+/* What the process said last of a volume that it carries; NULL: nothing. */
 const struct site_carried *sites_carried(const struct site_process *process, uint32_t id);
 /* What DRBD asks for at both ends of a pair: letters and digits; "": it cannot be made. */
 void sites_volume_secret(const struct site_process *process, const struct site_config *site,

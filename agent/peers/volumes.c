@@ -118,7 +118,7 @@ static int tell_settings(struct volumes *v)
 	return r;
 }
 
-/* ---- what it says ---- */
+/* ---- what the program says ---- */
 
 static int find_volume(const struct volumes *v, uint32_t id)
 {
@@ -141,7 +141,7 @@ static struct copy *find_copy(struct volumes *v, uint32_t id)
 	return free;
 }
 
-/* Not of a copy that comes or goes: the core knows none (rule U17). */
+/* Tells the core of a report, but not of a copy that comes or goes: it knows none (rule U17). */
 static void tell_core(struct volumes *v, uint8_t index, const struct volume_report *r)
 {
 	const struct volume_config *volume = &v->host->config->volumes[index];
@@ -207,7 +207,7 @@ static void take_report(struct volumes *v, struct volume_report *report)
 	say_trouble(v, (uint8_t)index, copy, before);
 }
 
-/* Whether this site has it in use has changed. */
+/* Tells the core again if it has changed whether this site has the volume in use. */
 static void tell_core_again(struct volumes *v, const struct end *end)
 {
 	int index = find_volume(v, end->id);
@@ -361,7 +361,7 @@ int volumes_new(struct host *host, const struct hb_keys *keys, struct volumes **
 	return 0;
 }
 
-/* Until it has said goodbye to the other copies, whose writes need not wait then. */
+/* Waits until the program has said goodbye to the other copies, whose writes need not wait then. */
 static void say_goodbye(const struct volumes *v)
 {
 	ha_time end = ha_time_add(clock_boot(), GOODBYE_MS * USEC_PER_MSEC);
@@ -400,7 +400,7 @@ static void take_new_part(struct volumes *v, uint8_t index, struct volume_report
 	if (config_copy_of(v->host->config, volume, v->host->self) == CONFIG_COPY_GOES)
 		r->copy = COPY_UNKNOWN; /* only news tell that it is removed */
 	else if (r->copy != COPY_UNKNOWN && (volume->purged_s || volume->to))
-		tell_core(v, index, r); /* to which a new name or copy is a new one */
+		tell_core(v, index, r); /* to the core, a new name or copy is a new volume */
 }
 
 void volumes_reload(struct volumes *v)
@@ -487,7 +487,7 @@ static void look_at_links(struct volumes *v, ha_time now)
 		if (own < 0 || !copy_links_choose(&v->links, v->host, i, volumes_report(v, id)))
 			continue;
 		changed = true;
-		if (own == 0) /* both do it */
+		if (own == 0) /* both nodes choose, the first one says it */
 			host_say(v->host, EVENT_VOLUME_LINK, i,
 				 copy_links_get(&v->links, v->host, id) + 1U, "");
 	}
@@ -503,7 +503,7 @@ void volumes_dispatch(struct volumes *v, ha_time now)
 		let_go(v, &v->copies[i], now);
 }
 
-/* ---- to it ---- */
+/* ---- to the program ---- */
 
 void volumes_allow(struct volumes *v, const struct core_action *action)
 {

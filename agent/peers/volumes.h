@@ -36,16 +36,16 @@ bool volumes_is_back(struct volumes *volumes, uint32_t id);
 
 /* What was said last of the copy here, by the volume's id; NULL: nothing. */
 const struct volume_report *volumes_report(const struct volumes *volumes, uint32_t id);
-/* Snapshot `i` of it; NULL: there are fewer. */
+/* Snapshot `i` of the copy here of volume `id`; NULL: there are fewer. */
 const struct volume_snapshot *volumes_snapshot(const struct volumes *volumes, uint32_t id,
 					       size_t i);
-/* Why nothing is known at all; "": it is. */
+/* Why nothing is known of any copy, since the program does not run; "": no such problem. */
 const char *volumes_problem(const struct volumes *volumes);
 
 /* `problem` is a sentence if it is not `good`. */
 typedef void volumes_done_fn(void *userdata, bool good, const char *problem);
-/* Carries it out at the copy here; its kind and number are filled in. -errno: it is not, and no
- * answer follows. */
+/* Carries out the order at the copy here; its kind and number are filled in. -errno: it is not
+ * sent, and no answer follows. */
 _must_check_ int volumes_order(struct volumes *volumes, const struct volume_order *order,
 			       volumes_done_fn *done, void *userdata);
 /* Nobody waits for these answers any more. */
