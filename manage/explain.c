@@ -235,7 +235,7 @@ static json_t *story_json(const struct events *events, const struct explain *sto
 			 "down_ms", ms_json(story->down_us), "up_ms", ms_json(story->up_us));
 }
 
-/* Of any group if it is null. */
+/* The story that is asked for: of any group if `group` is null. */
 static struct explain_query make_query(const struct events *events, json_t *group, json_t *number)
 {
 	const struct name_list groups = {(char(*)[NAME_SIZE])(uintptr_t)events->numbering.group,
@@ -247,7 +247,7 @@ static struct explain_query make_query(const struct events *events, json_t *grou
 	if (name) /* one that no event speaks of has no story */
 		query.group = *name ? find_name(&groups, name) : GROUPS_MAX;
 	if (query.group == GROUPS_MAX)
-		query.group++; /* which is one of too many */
+		query.group++; /* an index that no event has */
 	return query;
 }
 

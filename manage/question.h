@@ -32,7 +32,7 @@ uint64_t question_number(const struct question *question, const char *name, uint
 			 const char **wrong);
 bool question_flag(const struct question *question, const char *name, const char **wrong);
 
-/* The one in force. NULL: *ret_refusal is the reply. */
+/* The configuration in force. NULL: *ret_refusal is the reply. */
 const struct config *question_config(const struct question *question, json_t **ret_refusal);
 
 json_t *reply_with(json_t *parameters);

@@ -121,7 +121,7 @@ static int write_text(struct question *question, const char *text, size_t n)
 	return 0;
 }
 
-/* False: it cannot be. */
+/* False: the reply cannot be written. */
 static bool write_reply(struct question *question, json_t *reply)
 {
 	_cleanup_free_ char *text = reply ? json_dumps(reply, JSON_COMPACT) : NULL;

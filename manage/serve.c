@@ -52,7 +52,7 @@ static int listen_in(const char *run_directory)
 	return r < 0 ? r : TAKE_FD(fd);
 }
 
-/* The agent only looks whether we run. */
+/* A connection without a question: the agent only looks whether we run. */
 static bool is_empty(int line)
 {
 	char first;

@@ -72,7 +72,7 @@ json_t *answer_settings(struct question *question)
 	config = question_config(question, &refusal);
 	if (!config)
 		return refusal;
-	name = kind->error ? name : NULL; /* there is one */
+	name = kind->error ? name : NULL; /* such a kind has only one object */
 	objects = json_array();
 	for (size_t i = 0; (object = config_object(config, kind->section, i)); i++)
 		if (!name || strcmp(object, name) == 0) /* each begins with its name */

@@ -143,6 +143,8 @@ json_t *answer_snapshots(struct question *question)
 	if (l.volume && config_find_volume(l.config, l.volume) < 0)
 		return reply_error(CTL_INTERFACE "NoSuchVolume",
 				   json_pack("{s:O}", "volume", name));
+	if (l.volume) /* it may have been named by its id */
+		l.volume = l.config->volumes[config_find_volume(l.config, l.volume)].name;
 	status = ask(&l, NULL, "GetStatus", json_pack("{s:[]}", "lists"));
 	node_mask_for_each (n, who_knows(&l))
 		take_from(&l, (uint8_t)n, json_object_get(status, "status"));
