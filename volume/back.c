@@ -15,7 +15,7 @@
 
 /* ---- read ---- */
 
-/* What is in it would be hidden. */
+/* A mount would hide what is in the folder. */
 static bool is_empty_folder(const char *path)
 {
 	DIR *folder = opendir(path);
@@ -54,7 +54,8 @@ bool snapshot_mount(struct work *w, const char *name)
 
 /* ---- written back ---- */
 
-/* Past the cache, in which the data of the service would not stay; a file in memory has none. */
+/* Past the page cache, so as not to push the service's data out of it. A file system in memory has
+ * no O_DIRECT. */
 static int open_disk(const char *path, int flags)
 {
 	int fd = open(path, flags | O_CLOEXEC | O_DIRECT);
@@ -62,7 +63,7 @@ static int open_disk(const char *path, int flags)
 	return fd < 0 && errno == EINVAL ? open(path, flags | O_CLOEXEC) : fd;
 }
 
-/* All of it, or -errno. */
+/* Reads all `n` bytes: 0, or -errno. */
 static int read_part(int fd, char *data, size_t n, uint64_t at)
 {
 	for (size_t done = 0; done < n;) {
@@ -121,9 +122,9 @@ static bool write_all(struct work *w, const char *from, uint64_t bytes)
 	return r >= 0 || work_fail(w, "cannot write the data of the snapshot: %s", strerror(-r));
 }
 
-/* Through DRBD, so the other copy gets them as it gets any write. Whoever begins it anew finds what
- * was written already. People find the device then: the cluster starts what uses it as soon as the
- * configuration says that the data are back. */
+/* Writes through DRBD, so the other copy gets the data as it gets any write. A second attempt skips
+ * what is written already. The device gets its public name here, at the end: the cluster starts its
+ * users as soon as the configuration says that the data are back. */
 bool snapshot_write_back(struct work *w, const char *name)
 {
 	_cleanup_close_ int lock = site_lock(w);

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Looks after one volume for `holdfast-volume watch`: keeps what DRBD and the agent have told of
+ * it, asks plan.c for the next step, runs that step (or an order of the agent) in a child process,
+ * and takes in the result. A step that fails is tried again, ever more slowly. */
 #include "volume/care.h"
 
 #include "util/clock.h"
@@ -18,7 +21,7 @@
 #define COUNT_US       (300 * USEC_PER_SEC) /* how old the room that is told may be */
 #define PROGRESS_US    (2 * USEC_PER_SEC)
 #define LEFT_US	       (5 * USEC_PER_SEC) /* a stop that failed is noticed so late */
-#define START_US       (3 * USEC_PER_SEC) /* of what follows a volume: nothing gets in its way */
+#define START_US       (3 * USEC_PER_SEC) /* after a promotion: STEP_ARRANGE waits so long */
 
 /* ---- a step has ended ---- */
 
@@ -122,7 +125,7 @@ static void take_success(struct care *v, enum step step)
 		c->removed = true;
 	if (step == STEP_GIVE_UP)
 		c->left = false;
-	/* its own word comes later */
+	/* DRBD's event about the link may come later: until then it counts as connecting */
 	if (step == STEP_CONNECT && !v->link_moved)
 		c->drbd.link = LINK_TRIES;
 	if (step == STEP_JOIN && !v->pair_moved && c->pair.drbd.up)
@@ -164,7 +167,7 @@ static void forgive(struct retry *r)
 	*r = (struct retry){0};
 }
 
-/* Whatever is next: else care_due() would be over for good. */
+/* Ends a pause that is over even if its step is not next: care_due() would stay in the past. */
 static void end_pause(struct retry *r)
 {
 	if (ha_time_reached(r->again, clock_boot()))
@@ -177,7 +180,7 @@ static enum step allowed(struct care *v, enum step step)
 	return step == retry_of(v, step)->step ? STEP_NONE : step;
 }
 
-/* Not long after the last time. */
+/* Notes that STEP_UP has ended. True: so did another one, less than PATIENCE_US ago. */
 static bool is_made_again(struct care *v)
 {
 	ha_time before = v->made_at;
@@ -186,7 +189,7 @@ static bool is_made_again(struct care *v)
 	return ha_time_since(v->made_at, before) < PATIENCE_US;
 }
 
-/* DRBD tells soon what has changed by it. */
+/* A step that has succeeded is not repeated at once: DRBD has yet to tell what it has changed. */
 static void settle(struct care *v, enum step step)
 {
 	*retry_of(v, step) =
@@ -205,7 +208,7 @@ static void end_step(struct care *v)
 		(void)snprintf(why, sizeof why, "%s", v->child.end.text);
 	v->doing = STEP_NONE;
 	v->copy.busy = false;
-	if (v->gives_way) /* it is due again later */
+	if (v->gives_way) /* ended by make_way(): no failure, and it is planned again */
 		return;
 	if (good)
 		take_success(v, step);
@@ -225,7 +228,7 @@ static void end_step(struct care *v)
 	if (!good || (step != STEP_ASK && step != STEP_LIST))
 		(void)snprintf(problem, sizeof v->problem, "%s", good ? "" : why);
 	/* the other copy may refuse to be connected, and a disk fail again: that is seen later */
-	if (!good || step == STEP_CONNECT || step == STEP_JOIN ||
+	if (!good || step == STEP_CONNECT || step == STEP_JOIN || step == STEP_RESYNC ||
 	    (step == STEP_UP && is_made_again(v)))
 		pause_after(v, step);
 	else if (step != STEP_ASK)
@@ -291,7 +294,7 @@ static void begin(struct care *v, enum step step)
 	if (step == STEP_ASK)
 		v->copy.asked = v->copy.pair.asked = true; /* unless something happens meanwhile */
 	if (step == STEP_RENEW || step == STEP_CONNECT)
-		v->copy.moved = false; /* unless others are told meanwhile */
+		v->copy.moved = false; /* unless new addresses come meanwhile */
 	if (step == STEP_JOIN)
 		v->copy.pair.gives_way = v->copy.pair.wanted.discard;
 	v->output = (struct proc_output){.data = v->printed, .size = sizeof v->printed - 1};
@@ -314,14 +317,14 @@ static bool is_copying(const struct drbd *d)
 	return d->resync == RESYNC_TO_HERE || d->resync == RESYNC_FROM_HERE;
 }
 
-/* The progress of a copy is only told when it is asked for. */
+/* A resync runs: DRBD tells its progress only when asked, so STEP_ASK is repeated. */
 static bool has_progress(const struct care *v)
 {
 	return v->retry.step != STEP_ASK &&
 	       (is_copying(&v->copy.drbd) || is_copying(&v->copy.pair.drbd));
 }
 
-/* What is so already takes no process. */
+/* The next step for the pair. No process is started for STEP_ARRANGE if all is arranged already. */
 static enum step next_for_pair(struct care *v)
 {
 	enum step step = allowed(v, plan_pair(&v->copy));
@@ -334,7 +337,7 @@ static enum step next_for_pair(struct care *v)
 	return v->copy.pair.arranged ? allowed(v, plan_pair(&v->copy)) : step;
 }
 
-/* Nothing tells of a stop that failed, or was killed. */
+/* No event tells of a stop that failed or was killed, so its file is looked for now and then. */
 static void look_for_left(struct care *v, ha_time now)
 {
 	if (ha_time_since(now, v->looked_at) < LEFT_US)
@@ -343,13 +346,14 @@ static void look_for_left(struct care *v, ha_time now)
 	v->copy.left = v->copy.drbd.promoted && volume_is_left(v->folder, v->copy.settings.id);
 }
 
-/* Writes wait for it, or a takeover. */
+/* Frozen writes, or a takeover, wait for this step. */
 static bool is_urgent(enum step step)
 {
 	return step == STEP_GO_ON || step == STEP_CUT;
 }
 
-/* Rule U9c: LVM looks at all disks of the machine, and any of them may hang. */
+/* Rule U9c: kills STEP_LIST if an urgent step or STEP_LET_GO is due. LVM looks at all disks of the
+ * machine, and any of them may hang. */
 static void make_way(struct care *v)
 {
 	bool stops = ordered(v) == STEP_LET_GO || v->let_go.number;
@@ -452,7 +456,7 @@ static void write_note(const struct care *v)
 
 void care_set(struct care *v, const struct volume_settings *settings)
 {
-	/* also by the first ones: an earlier process may have connected it */
+	/* the first settings count as new addresses, too: an earlier process may have connected */
 	for (size_t i = 0; i < 2; i++)
 		v->copy.moved |=
 			memcmp(&v->copy.settings.copy[i].address, &settings->copy[i].address,
@@ -474,9 +478,9 @@ void care_pair(struct care *v, const struct volume_pair *pair)
 		    strcmp(p->wanted.back, pair->back) == 0;
 
 	if (*pair->uuid && strcmp(p->wanted.uuid, pair->uuid) != 0)
-		p->told.kind = 0; /* that was about another one */
+		p->told.kind = 0; /* that report was about another pair */
 	if (pair->link && !p->wanted.link)
-		p->drbd.split = false; /* who tells this knows of it */
+		p->drbd.split = false; /* the agent knows of the split, and wants the link */
 	if (!*pair->back)
 		p->back[0] = '\0';
 	p->wanted = *pair;
@@ -502,7 +506,7 @@ void care_order(struct care *v, const struct volume_order *order)
 	} else if (order->what != VOLUME_LET_GO && v->copy.drbd.promoted && v->copy.drbd.frozen) {
 		care_answer(v->agent, order->number, "writes to it wait just now: try again");
 	} else if (order->what == VOLUME_LET_GO && v->order.number && !v->let_go.number) {
-		v->let_go = *order; /* it is not given twice */
+		v->let_go = *order; /* kept: the agent does not repeat this order */
 	} else if (v->order.number) {
 		care_answer(v->agent, order->number, "busy with it: try again");
 	} else {
@@ -510,6 +514,8 @@ void care_order(struct care *v, const struct volume_order *order)
 	}
 }
 
+/* DRBD has told of a change, which is in v->copy.drbd already. Draws the conclusions: which pauses
+ * end or begin, and what is not known any more, so that a step has to find it out again. */
 void care_heard(struct care *v, const struct drbd *before)
 {
 	struct copy *c = &v->copy;
@@ -518,17 +524,20 @@ void care_heard(struct care *v, const struct drbd *before)
 	if (d->link != before->link)
 		v->link_moved = true;
 	c->parted &= d->link != LINK_NONE;
-	if (!d->promoted) /* who has it next may write */
+	if (!d->promoted) /* its next user may write: a snapshot would have to go back anew */
 		c->pair.back[0] = '\0';
-	if (d->promoted && !before->promoted && !*c->pair.wanted.uuid) /* its start does it, too */
+	/* just promoted, and not paired: the start that is under way makes the device itself */
+	if (d->promoted && !before->promoted && !*c->pair.wanted.uuid)
 		v->pair_retry = (struct retry){.step = STEP_ARRANGE,
 					       .again = ha_time_add(clock_boot(), START_US)};
+	/* connected: after the next cut STEP_CONNECT need not wait */
 	if (d->link == LINK_UP && d->resync != RESYNC_OFF && v->retry.step == STEP_CONNECT)
 		forgive(&v->retry);
 	if (is_copying(d) && d->resync != before->resync) {
 		c->most_kib = d->behind_kib;
 		v->progress = (struct progress){0};
 	}
+	/* brought up to date: DRBD's numbers are new, and a WHOLE_SNAPSHOT may have to go */
 	if (d->resync == RESYNC_SAME && before->resync == RESYNC_TO_HERE)
 		c->asked = c->counted = false;
 	if (d->resync == RESYNC_SAME)
@@ -536,14 +545,15 @@ void care_heard(struct care *v, const struct drbd *before)
 	if (d->link == LINK_UP && d->resync != RESYNC_OFF)
 		c->even = d->resync == RESYNC_SAME && d->disk == DISK_NEWEST &&
 			  d->other_disk == DISK_NEWEST;
-	/* before that there were no numbers, and a copy that was written alone would look like one
-	 * that the other is as good as */
+	/* Demoted, or given its disk, while not connected: this copy may have been written alone.
+	 * It is not reported until STEP_ASK has read DRBD's numbers, which alone show that. */
 	if (!d->promoted && d->link != LINK_UP &&
 	    (before->promoted || (before->disk < DISK_PARTIAL && d->disk >= DISK_PARTIAL)))
 		c->unsure = true;
 	c->unsure &= d->up; /* what was taken down tells nothing any more */
-	/* Who has gone on alone is seen by its numbers alone. A copy that was only cut off from one
-	 * as good has not, and may have to be promoted at once: nothing is to come before that. */
+	/* STEP_ASK is due for a copy that is not connected and was just demoted, cut off while the
+	 * two were not even, or whose disk has changed. Not for one that was only cut off from an
+	 * equal copy: it has not gone on alone, and a takeover must not wait for the step. */
 	if (!d->promoted && d->link != LINK_UP &&
 	    (before->promoted || (before->link == LINK_UP && !c->even) || before->disk != d->disk))
 		c->asked = false;

@@ -18,10 +18,10 @@ struct retry {
 	uint64_t pause_us;
 };
 
-/* Of what is copied. */
+/* The progress of a resync. */
 struct progress {
 	ha_time at;
-	uint64_t kib; /* was left of it then */
+	uint64_t kib; /* left to be copied at that time */
 	uint64_t left_us;
 };
 
@@ -42,21 +42,21 @@ struct care {
 	char printed[PRINTED];
 	struct proc_watch restorer;	/* of STEP_RESTORE or STEP_BACK, beside all other steps */
 	char restored[NAME_SIZE];	/* the snapshot of STEP_BACK; "": it is STEP_RESTORE */
-	bool pair_changed;		/* what is wanted with the other site, since then */
+	bool pair_changed;		/* copy.pair.wanted has changed since the step began */
 	struct retry retry, pair_retry; /* of what plan_next() and plan_pair() say */
 	ha_time made_at;		/* end of the last STEP_UP */
 	char problem[PROC_TEXT_SIZE], pair_problem[PROC_TEXT_SIZE];
 	struct volume_order order;  /* number 0: none */
 	struct volume_order let_go; /* has come meanwhile, and is next; number 0: none has */
-	bool obeys;		    /* the step is what it orders */
-	ha_time asked_at;	    /* while something is copied */
+	bool obeys;		    /* the running step carries out `order` */
+	ha_time asked_at;	    /* end of the last STEP_ASK, for the progress */
 	struct progress progress, pair_progress;
 	ha_time counted_at; /* room and snapshots */
 	ha_time looked_at;  /* whether a stop has left something */
 	uint64_t pool_bytes, pool_free;
 };
 
-/* Other settings, or another leave. */
+/* The agent has sent new settings, a new leave, or what it wants of the pair. */
 void care_set(struct care *v, const struct volume_settings *settings);
 void care_leave(struct care *v, const struct volume_leave *leave);
 void care_pair(struct care *v, const struct volume_pair *pair);
@@ -71,7 +71,7 @@ void care_heard_pair(struct care *v, const struct drbd *before);
 void care_serve(struct care *v, bool known);
 /* Nothing can be known of it, since DRBD does not work here. */
 void care_trouble(struct care *v, const char *problem);
-/* When that is due at the latest. */
+/* When care_serve() is due at the latest. */
 ha_time care_due(const struct care *v, bool known);
 /* The volume is not listed any more, and nothing is left to do for it. */
 bool care_is_over(const struct care *care);
@@ -79,7 +79,7 @@ bool care_is_over(const struct care *care);
 /* ---- care_tell.c ---- */
 
 void care_answer(int agent, uint32_t number, const char *problem);
-/* What is new of it. */
+/* Tells the agent what is new of the copy and its pair. */
 void care_report(struct care *v);
 void care_tell(int agent, const void *message, size_t n);
 

@@ -25,7 +25,7 @@ void care_answer(int agent, uint32_t number, const char *problem)
 	care_tell(agent, &done, sizeof done);
 }
 
-/* Numbers of changes are not those of an earlier process: by the clock. */
+/* Taken from the clock, so that no number of an earlier process is used again. */
 static uint32_t next_change(const struct copy *c)
 {
 	uint32_t now = (uint32_t)(clock_boot().us / USEC_PER_MSEC);

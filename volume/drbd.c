@@ -34,7 +34,7 @@ static const char *const timing[][5] = {
  * and sectors. */
 #define RESYNC "--c-min-rate=20480", "--c-max-rate=1048576"
 #define FILL   "--c-fill-target=2048"
-/* More between sites, where it takes longer. */
+/* More is under way between sites, where a round trip takes longer. */
 #define SITE_FILL "--c-fill-target=8192"
 
 /* The first digit; 0: it is not known. */
@@ -80,7 +80,7 @@ static const char *fencing(const struct volume *v)
 
 /* ---- looks ---- */
 
-/* Where the state of the one that is asked for goes. */
+/* The resource that is asked for, and where its state goes. */
 struct asked {
 	uint32_t id;
 	bool site;
@@ -128,7 +128,7 @@ static uint64_t read_size(const struct volume *v)
 	return parse_u64(text, 0, UINT64_MAX, &sectors) < 0 ? 0 : sectors / 2;
 }
 
-/* 8.4 has it in a file, and somebody may wait for this to be started. */
+/* 8.4 has the state in /proc/drbd, which saves a program while somebody waits for a start. */
 bool drbd_glance(struct work *w, struct drbd *ret)
 {
 	_cleanup_free_ char *text = NULL;
@@ -176,7 +176,7 @@ bool drbd_is_new(struct work *w)
 
 /* ---- up and down ---- */
 
-/* It gets its secret when it is connected. */
+/* DRBD 9: the peer gets its secret later, in drbd_connect(). */
 static bool make_peer(struct work *w)
 {
 	const struct volume *v = w->v;
@@ -297,7 +297,7 @@ bool drbd_down(struct work *w)
 	return DO(w, "cannot take DRBD down", "drbdsetup", "down", w->v->resource);
 }
 
-/* Another program does not know our resources: it would drop each resync, and promote nobody. */
+/* Rule U9: any other helper than ours would drop each resync, and let nobody be promoted. */
 static bool set_helper(struct work *w)
 {
 	int r = helper_install(w->v->folder);
@@ -368,8 +368,8 @@ static bool disconnect(struct work *w, const char *here, const char *there, bool
 		      : DO(w, what, "drbdsetup", "disconnect", here, there, more);
 }
 
-/* What has no connection has none to cut: the state says how it ended. And one that was made with
- * other addresses than the configuration has now is cut by those that DRBD knows. */
+/* A failed disconnect is no failure if the state shows no connection. One that was made with other
+ * addresses than the configuration has now is cut by those that DRBD knows. */
 bool drbd_cut(struct work *w, bool force)
 {
 	struct work after = *w;
@@ -439,8 +439,8 @@ static bool await(struct work *w, bool (*is_so)(const struct drbd *d), const cha
 	return work_fail(w, "%s", otherwise);
 }
 
-/* An answer that comes after the disk was given up crashes the kernel. And while that is only about
- * to happen, DRBD would note on the disk that it has gone on alone. */
+/* The disk must be idle first: an answer of it after the detach crashes the kernel. And it must be
+ * gone before writes go on: else DRBD would note on it that it has gone on alone. */
 bool drbd_let_go(struct work *w)
 {
 	return await(w, is_idle, "its disk does not answer: reboot this node") &&
@@ -494,8 +494,8 @@ bool drbd_await_link(struct work *w)
 		     "the other site cannot be reached, and writes are to wait for it");
 }
 
-/* One more write of the same data, which waits for the other site: before that DRBD has it finish
- * all earlier ones. */
+/* Writes the first block again and waits for the other site, which DRBD has finish all earlier
+ * writes first (rule Y3b). */
 bool drbd_settle(struct work *w)
 {
 	bool changes = *w->v->sync != '1';
@@ -517,7 +517,13 @@ bool drbd_declare_empty(struct work *w)
 		  w->v->minor, "--clear-bitmap");
 }
 
-/* What is new holds nothing yet on either side. */
+bool drbd_overwrite_other(struct work *w)
+{
+	return DO(w, "cannot begin to copy to the other node", "drbdsetup", "invalidate-remote",
+		  w->v->minor);
+}
+
+/* The added space holds nothing yet on either side, so it is not copied. */
 bool drbd_grow(struct work *w)
 {
 	return DO(w, "cannot be enlarged", "drbdsetup", "resize", w->v->minor, "--assume-clean") &&

@@ -46,7 +46,7 @@ struct drbd {
 
 enum events_news {
 	EVENTS_NOTHING,
-	EVENTS_CHANGE, /* of the last one that was looked for */
+	EVENTS_CHANGE, /* of the resource that `find` was asked for last */
 	EVENTS_KNOWN,  /* the first state is complete */
 	EVENTS_LOST,   /* some changes were not told: all has to be read again */
 };

@@ -7,11 +7,11 @@
 #include "include/volume.h"
 #include "util/cleanup.h"
 
-/* The device of a volume has this number and its id, modulo VOLUME_PORTS; the one between sites
- * that and VOLUME_PORTS. */
+/* The minor number of a volume's device is this + id % VOLUME_PORTS; that of its device between
+ * sites is VOLUME_PORTS higher. */
 #define HELPER_MINOR 7200
 
-/* Has the kernel run it, by a link in this folder. 1: it ran another one; -errno. */
+/* Makes the kernel run holdfast-drbd, by a link in this folder. 1: it was not so before; -errno. */
 _must_check_ int helper_install(const char *folder);
 /* While this descriptor is open, by this process alone, the kernel is told that the other copy of a
  * volume is old: then it promotes ours. -errno. */

@@ -21,7 +21,7 @@ uint64_t volume_room(uint64_t bytes)
 {
 	uint64_t sectors = bytes / SECTOR, whole = sectors;
 
-	/* how large they are goes by all of it, with themselves */
+	/* the size of the metadata depends on the whole size, which includes them */
 	for (int i = 0; i < 3; i++)
 		whole = sectors + (whole + (1 << 18) - 1) / (1 << 18) * 8 + 72;
 	return whole * SECTOR;
@@ -42,7 +42,7 @@ struct copy {
 	uint64_t sizes[LVM_SIZES];
 };
 
-/* Of tags, with a comma between them. */
+/* Takes the sizes out of a list of tags with commas. */
 static void take_sizes(char *tags, struct copy *copy)
 {
 	char *tag;
@@ -64,7 +64,7 @@ static bool has_tag(const char *tags, const char *begin, const char *end)
 	return false;
 }
 
-/* At the copy, "", or a snapshot. */
+/* `name`: of a snapshot; "": the copy itself. */
 static bool look_at(struct work *w, const char *name, struct copy *ret)
 {
 	char path[192], tags[2048] = "";
@@ -128,8 +128,8 @@ static bool create(struct work *w, const char *size)
 		  "--size", size, "--name", v->resource, v->group);
 }
 
-/* Of a copy that was here once DRBD would take a wrong account of what it lacks: whoever has the
- * volume has counted since what another one lacked (rule U17). */
+/* A former copy must not keep its metadata: DRBD would misjudge what it lacks, since whoever has
+ * the volume has counted meanwhile what another copy lacked (rule U17). */
 bool lvm_begin_anew(struct work *w, bool *ret)
 {
 	char path[192];
@@ -143,7 +143,7 @@ bool lvm_begin_anew(struct work *w, bool *ret)
 	       DO(w, "cannot prepare the copy", "lvchange", "--addtag", MAKING, path);
 }
 
-/* With its first size, and the move that it is for. */
+/* Marks the copy as finished, and tags it with its first size and the move that it is for. */
 static bool finish(struct work *w, const char *path, const char *size)
 {
 	static const char what[] = "cannot make the copy";
@@ -234,7 +234,7 @@ struct snapshot {
 	uint64_t time_s;
 };
 
-/* Calls it for each snapshot, until that fails. */
+/* Calls `act` for each snapshot, until it fails. */
 static bool for_each(struct work *w, bool (*act)(struct work *w, const struct snapshot *s))
 {
 	char select[64], said[sizeof w->said], *rest = said, *line;

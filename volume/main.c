@@ -72,7 +72,7 @@ static bool needs_lock(const char *action)
 	return true;
 }
 
-/* It is done so that writes that wait go on, or end. */
+/* The action lets frozen writes go on, or ends them (rule U9c). */
 static bool thaws(const char *action)
 {
 	return strcmp(action, "cut") == 0 || strcmp(action, "go-on") == 0 ||
@@ -113,7 +113,7 @@ static int read_volume(const char *action, const struct arguments *a, struct vol
 	return r;
 }
 
-/* The path has programs of drbd-utils that only others of them begin. */
+/* /lib/drbd has programs of drbd-utils that are meant to be run by its others: drbdsetup-84. */
 static void extend_path(void)
 {
 	const char *path = getenv("PATH");

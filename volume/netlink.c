@@ -17,7 +17,7 @@
 
 /* of DRBD's answers */
 #define GOOD	101
-#define CHANGED 4 /* and 1 to 3: so has the state */
+#define CHANGED 4 /* 1 to 4: success of a change of state */
 #define UNKNOWN INT32_MIN
 
 enum { CONNECT = 10, NET_OPTIONS = 29 };
@@ -51,7 +51,7 @@ struct drbd_header {
 	int32_t code; /* of the answer */
 };
 
-/* Each returns 0 if the message has it. */
+/* Each put_*() returns 0 if it has added its part to the message. */
 
 static int put_address(struct nl_msg *m, int type, const char *text)
 {

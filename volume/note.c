@@ -48,7 +48,7 @@ static void print_address(const struct sockaddr_storage *address, unsigned int p
 	}
 }
 
-/* What its id, name and group tell. */
+/* Fills in the names and paths that follow from the volume's id, name and group. */
 static void name_parts(struct volume *v, const char *folder)
 {
 	uint64_t id;
@@ -197,7 +197,7 @@ bool volume_is_of_pair(const struct volume *v)
 	size_t n;
 
 	find_pair(v, path);
-	/* without the file an earlier version has made it */
+	/* no file: an earlier version of Holdfast has made the resource */
 	return file_load(path, sizeof v->pair, &text, &n, &mode) < 0 || strcmp(text, v->pair) == 0;
 }
 

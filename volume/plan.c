@@ -19,7 +19,7 @@ const char *step_to_string(enum step step)
 		[STEP_RESTORE] = "restore",   [STEP_GIVE_UP] = "give-up",
 		[STEP_RENEW] = "renew",	      [STEP_FIT] = "fit",
 		[STEP_BACK] = "back",	      [STEP_MOUNT] = "mount",
-		[STEP_CHECK] = "check",
+		[STEP_CHECK] = "check",	      [STEP_RESYNC] = "resync",
 	};
 
 	return step < STEP_COUNT_ ? names[step] : "?";
@@ -27,7 +27,8 @@ const char *step_to_string(enum step step)
 
 /* ---- what is next ---- */
 
-/* Other nodes have not waited for the end of its stop (rule U10), and nobody repeats it. */
+/* Completes a stop that failed: other nodes have not waited for it (rule U10), and nobody else
+ * repeats it. */
 static enum step give_up(const struct copy *c)
 {
 	return c->listed && c->left && c->drbd.promoted ? STEP_GIVE_UP : STEP_NONE;
@@ -57,7 +58,7 @@ static enum step go_on(const struct copy *c)
 	return c->drbd.link == LINK_NONE ? STEP_GO_ON : STEP_CUT;
 }
 
-/* Somebody may wait for this, to be promoted. */
+/* Cuts a link that the leave does not allow. A promotion may wait for that. */
 static enum step cut(const struct copy *c)
 {
 	if (!c->leave.number || c->leave.link || c->drbd.link == LINK_NONE)
@@ -66,12 +67,20 @@ static enum step cut(const struct copy *c)
 	return c->leave.leaves && !c->drbd.promoted ? STEP_LEAVE : STEP_CUT;
 }
 
+bool plan_is_stuck(const struct drbd *d)
+{
+	return d->link == LINK_UP && d->resync == RESYNC_SAME && d->disk == DISK_NEWEST &&
+	       d->other_disk == DISK_PARTIAL && !d->there;
+}
+
 static enum step join(const struct copy *c)
 {
 	const struct drbd *d = &c->drbd;
 
 	if (!c->leave.number)
 		return STEP_NONE;
+	if (plan_is_stuck(d) && !c->parted) /* before any cut, after which it would be too late */
+		return STEP_RESYNC;
 	/* whoever has the volume tells the copy there that it is old, so that no write waits */
 	if (c->parted && d->promoted && d->link == LINK_UP)
 		return STEP_LEAVE;
@@ -99,7 +108,7 @@ static bool is_too_small(const struct copy *c)
 				     can_grow(&c->pair.drbd, c->settings.bytes)));
 }
 
-/* What a copy that is in use has lost must not come back but from the other one. */
+/* A promoted copy that has lost its disk gets it back only while the other copy can update it. */
 static bool may_attach(const struct drbd *d)
 {
 	return !d->promoted || (d->link == LINK_UP && d->other_disk == DISK_NEWEST);
@@ -155,8 +164,8 @@ static bool is_same(const struct drbd *d)
 	return d->link == LINK_UP && d->resync == RESYNC_SAME && d->other_disk == DISK_NEWEST;
 }
 
-/* Of a split, too: it is tried until somebody gives way. DRBD can say that only when it begins to
- * connect, and not of what is in use: who tried before he was to give way begins anew. */
+/* Sites are connected after a split, too, until one gives way. DRBD can be told to give way only
+ * when it begins to connect, and not while promoted: so an attempt from before is cut first. */
 static enum step link_sites(const struct copy_pair *p)
 {
 	const struct drbd *d = &p->drbd;
@@ -195,7 +204,7 @@ enum step plan_pair(const struct copy *c)
 	return p->kept_wall_us && is_same(d) && d->disk == DISK_NEWEST ? STEP_UNKEEP : STEP_NONE;
 }
 
-/* What is being done may still be for an older one. */
+/* The newest leave is carried out. Not while a step runs: that may be for an older leave. */
 static bool is_carried_out(const struct copy *c)
 {
 	return !c->busy && !may_go_on(c) && (c->leave.link || c->drbd.link == LINK_NONE);
@@ -270,7 +279,7 @@ void plan_report(const struct copy *c, struct volume_report *ret)
 	};
 }
 
-/* Until it is arranged all is as it was told, so that nobody relies on what is only half so. */
+/* Until the pair is arranged the last report is repeated: nobody is to rely on half a change. */
 bool plan_report_pair(const struct copy *c, struct volume_pair_report *ret)
 {
 	const struct copy_pair *p = &c->pair;

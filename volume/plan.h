@@ -18,6 +18,7 @@ enum step {
 	STEP_REMOVE,  /* it and its snapshots */
 	STEP_GROW,    /* as far as the other copy allows */
 	STEP_DECLARE, /* two empty copies are complete */
+	STEP_RESYNC,  /* the other copy gets everything, since DRBD has stopped writing to it */
 	STEP_CONNECT,
 	STEP_RENEW, /* it is cut if it was made with other addresses than it has to have now */
 	STEP_CUT,   /* by force */
@@ -28,7 +29,7 @@ enum step {
 	STEP_JOIN,
 	STEP_PART,
 	STEP_UNKEEP,  /* SITE_SNAPSHOT, when both are the same again */
-	STEP_RESTORE, /* it, over a half that the other site cannot complete any more */
+	STEP_RESTORE, /* that snapshot, over a half copy that the other site cannot complete */
 	STEP_BACK,    /* the data of a snapshot, before anybody uses it (rule U14a) */
 	/* by command */
 	STEP_SNAPSHOT,
@@ -61,7 +62,7 @@ struct copy_pair {
 	struct volume_pair_report told; /* the newest; kind 0: none */
 };
 
-/* What is known of it. */
+/* What is known of the copy on this node. */
 struct copy {
 	struct volume_settings settings;
 	struct copy_pair pair;
@@ -86,9 +87,11 @@ struct copy {
 	struct volume_leave leave; /* the newest; number 0: none yet */
 	uint32_t carried;	   /* number of the newest one that has been carried out */
 	uint32_t change;	   /* of the newest report */
-	uint8_t told;		   /* enum copy_state, there */
+	uint8_t told;		   /* enum copy_state in the newest report */
 };
 
+/* Connected to a copy that counts as half written, and no resync has begun (rule U11c). */
+bool plan_is_stuck(const struct drbd *d);
 enum step plan_next(const struct copy *copy);
 /* Likewise about the pair of the volume, which is done when nothing else is. */
 enum step plan_pair(const struct copy *copy);
@@ -96,7 +99,8 @@ enum step plan_pair(const struct copy *copy);
 bool plan_report_pair(const struct copy *copy, struct volume_pair_report *ret);
 /* All but `change`, the times and the problem. */
 void plan_report(const struct copy *copy, struct volume_report *ret);
-/* It says something new beside `leave`, or only more of the same. */
+/* How a report differs from the last one: not at all; in `leave`, figures or the problem; or in the
+ * state of the copies. */
 enum plan_news { PLAN_SAME, PLAN_PROGRESS, PLAN_CHANGE };
 enum plan_news plan_compare(const struct volume_report *a, const struct volume_report *b);
 

@@ -163,7 +163,7 @@ static bool bring_up(struct work *w, const struct volume *between, uint64_t room
 
 /* ---- in use, or not ---- */
 
-/* Its agents know that the data here are those that count. */
+/* `primary --force` is safe here: the agents know that this site's data are those that count. */
 static bool promote(struct work *w, const struct drbd *d)
 {
 	bool fresh = d->disk == DISK_PARTIAL && drbd_is_new(w);
@@ -173,7 +173,7 @@ static bool promote(struct work *w, const struct drbd *d)
 	return drbd_promote(w, fresh || d->disk == DISK_OLD);
 }
 
-/* Where writes are to wait for the other site it is there from the beginning. */
+/* Where writes are to wait for the other site (rule Y9), it is connected before the promotion. */
 static bool meet(struct work *w, const struct drbd *d)
 {
 	return !is(w->v->wait) || d->promoted || d->link == LINK_UP ||
@@ -191,7 +191,7 @@ static bool serve(struct work *w)
 	       (d.link == LINK_NONE || drbd_set_protocol(w, false));
 }
 
-/* Without a connection DRBD notes what is missing there. */
+/* Demotes this end once the other site has all writes; if cut off, DRBD notes what that lacks. */
 static bool rest(struct work *w)
 {
 	struct drbd d;
@@ -200,7 +200,7 @@ static bool rest(struct work *w)
 						    top_free(w, w->v->device, false, drbd_demote)));
 }
 
-/* Puts it down also if the other site does not answer: what it lacks is copied when somebody has
+/* Demotes this end without waiting for the other site: what that lacks is copied when somebody has
  * the volume in use again. */
 static bool rest_at_once(struct work *w)
 {
@@ -209,7 +209,7 @@ static bool rest_at_once(struct work *w)
 	return drbd_look(w, &d) && (!d.promoted || top_free(w, w->v->device, true, drbd_demote));
 }
 
-/* Who uses the volume stays on it. */
+/* The top device is first put on the copies directly, so that its users go on. */
 static bool end_pair(struct work *w, const struct drbd *lower, bool serves)
 {
 	return (!serves || top_make(w, lower->size_kib)) && site_remove(w, false);
@@ -226,7 +226,7 @@ bool site_arrange(struct work *w, const struct drbd *lower)
 		return false;
 	if (!*w->v->pair)
 		return end_pair(w, lower, serves);
-	/* one has ended and the next begun before anything was done for that */
+	/* one pair has ended and the next begun, and the resource is still that of the first */
 	if (find(w->v, &between) && !volume_is_of_pair(w->v) && !end_pair(w, lower, serves))
 		return false;
 	if (!look(w, &between, &d) ||
@@ -277,8 +277,8 @@ static bool give_way(struct work *w)
 	return drbd_connect(w, true);
 }
 
-/* What the other site never had, and is going to overwrite: once, though that may be tried several
- * times. So its name has the first digits of DRBD's number for it. */
+/* Keeps as a snapshot what the other site never had and will overwrite. Only once, though that may
+ * be tried several times: so the name has the first digits of DRBD's number for the data. */
 static void keep(struct work *w, const char *numbers)
 {
 	time_t now = time(NULL);
@@ -300,12 +300,12 @@ bool site_connect(struct work *w)
 
 	if (!site_look(w, &d, &lost))
 		return false;
-	(void)snprintf(numbers, sizeof numbers, "%.7s", w->said); /* of which `lost` was seen */
+	(void)snprintf(numbers, sizeof numbers, "%.7s", w->said); /* DRBD's, read by site_look() */
 	if (!d.up || d.link != LINK_NONE)
 		return true;
 	volume_between(w->v, &between);
-	/* also if nothing is ahead here any more, as after a try that was cut off: else they would
-	 * find the same split again */
+	/* also if nothing is ahead here any more, as after a try that was cut off: else the sites
+	 * would find the same split again */
 	yields = is(w->v->discard) && !d.promoted;
 	if (yields && lost)
 		keep(w, numbers);

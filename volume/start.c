@@ -40,15 +40,15 @@ int volume_start(struct work *w, const struct start *how)
 		return DISK_FAILED;
 	if (!d.promoted && (!may_promote(w, &d, how) || !promote(w, how)))
 		return DISK_FAILED;
-	/* also if only its device cannot be made: it is stopped before anybody else may have it; a
-	 * half gets its device when it is whole again */
+	/* it has failed also if only its device cannot be made, and is stopped before anybody else
+	 * may have it; but a half copy gets its device when it is whole again */
 	return site_arrange(w, &d) || site_is_half(w) ? 0 : DISK_FAILED;
 }
 
 /* ---- stop ---- */
 
-/* Each write that waits succeeds then, though only this disk has it: nobody may live to tell, nor
- * may another site hear of it. */
+/* Frozen writes succeed at the end of this, though only this disk has them. So their processes are
+ * killed first, and the other site must be cut off (rules U7, Y3c). */
 bool volume_let_go(struct work *w)
 {
 	struct drbd d;
@@ -103,7 +103,8 @@ int volume_find(struct work *w)
 	return d.promoted || top_exists(w->v) ? 0 : DISK_GONE;
 }
 
-/* A volume that another site has in use has none, nor one that gets older data back. */
+/* The top device should be there, and is not. A volume that another site has in use needs none, nor
+ * does one that gets older data back. */
 static bool lacks_device(const struct volume *v)
 {
 	bool rests = *v->pair || (*v->told == '1' && *v->serves == '0');

@@ -104,6 +104,15 @@ static bool declare(struct work *w, const char *)
 	return drbd_declare_empty(w);
 }
 
+/* Events tell of the two disks one after the other: only a look at both at once is sure. */
+static bool resync(struct work *w, const char *)
+{
+	struct drbd d;
+
+	return !drbd_is_84() ||
+	       (drbd_look(w, &d) && (!plan_is_stuck(&d) || drbd_overwrite_other(w)));
+}
+
 static bool connect_it(struct work *w, const char *)
 {
 	return drbd_connect(w, false);
@@ -220,6 +229,7 @@ int volume_step(struct work *w, const char *step, const char *name)
 		[STEP_REMOVE] = remove_all,
 		[STEP_GROW] = grow,
 		[STEP_DECLARE] = declare,
+		[STEP_RESYNC] = resync,
 		[STEP_CONNECT] = connect_it,
 		[STEP_CUT] = cut,
 		[STEP_LEAVE] = leave,

@@ -19,7 +19,7 @@
 #define MAPPER	  "/dev/mapper/"
 #define SYS_BLOCK "/sys/class/block/"
 #define SECTOR	  512
-/* udev looks at each new device, and whoever else is about to close it. */
+/* Tries before the users of a busy device are ended: udev opens each new one for a moment. */
 #define PATIENCE_NS 20000000L
 #define PATIENCE    10
 #define HOLD_MS	    2000
@@ -90,7 +90,7 @@ static void print_table(const struct volume *v, uint64_t room_kib, char ret[stat
 	(void)snprintf(ret, 80, "0 %" PRIu64 " linear %s 0", bytes / SECTOR, v->device);
 }
 
-/* What it has now: "0 SECTORS linear 147:7207 0". */
+/* Whether the top device lies on this DRBD device: its table is "0 SECTORS linear 147:7207 0". */
 static bool leads_here(struct work *w)
 {
 	char device[16];
@@ -100,7 +100,7 @@ static bool leads_here(struct work *w)
 	       strstr(w->said, device);
 }
 
-/* Who uses it notices only that his writes wait for a moment. */
+/* Gives the top device a new table. Its users notice only that their writes wait for a moment. */
 static bool lead_here(struct work *w, const char *what, const char *table)
 {
 	return DO(w, what, "dmsetup", "load", w->v->top, "--table", table) &&
@@ -119,7 +119,7 @@ static bool has_name(const char *file, const char *name)
 	return strcmp(text, name) == 0;
 }
 
-/* The link that udev makes, too, when it has had its look at the device, and at DRBD's. */
+/* Makes the link in /dev/mapper: udev does so only after its look at this device and DRBD's. */
 static bool name_device(struct work *w)
 {
 	char path[TOP_SIZE], node[80] = "";

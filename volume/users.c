@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-/* In which all are found, and killed. Those that wait for a write go only when it ends. */
+/* Enough to find and kill all users. Those that wait for a write go only when it ends. */
 #define KILL_ROUNDS 12
 
 #define TARGETS "/sys/kernel/config/target/core/*/*/udev_path"

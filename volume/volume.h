@@ -14,7 +14,7 @@
 
 #define ADDRESS_SIZE 72
 
-/* As programs are told of it. */
+/* A volume, mostly as the texts that programs get as arguments. */
 struct volume {
 	char id[12];
 	char name[NAME_SIZE];
@@ -71,15 +71,15 @@ struct work {
 	/* The lock is the standard input of each program: who takes it next knows that none of an
 	 * earlier one, which may have been killed, is still at work in the kernel. */
 	int lock;
-	/* In its place for programs that may wait for the volume's writes. Who ends that wait
-	 * (`thaws`) does not take this one, or each would wait for the other (rule U9c). */
+	/* In place of `lock` for programs that may wait for the volume's writes. What ends that
+	 * wait (`thaws`) does not take this one, or each would wait for the other (rule U9c). */
 	int io_lock;
 	bool thaws;
 	bool hung;		    /* the last program was ended by its time limit */
 	bool force;		    /* also if something is lost by it */
 	const char *path;	    /* where a snapshot is to be mounted; NULL: it is not */
 	char why[PROC_TEXT_SIZE];   /* of the last failure: a sentence for people */
-	char ended[PROC_TEXT_SIZE]; /* whom it took to stop it, for people; "": nobody */
+	char ended[PROC_TEXT_SIZE]; /* the processes that a stop has ended, for people; "": none */
 	char said[16384];	    /* by the last program, with a NUL */
 };
 
@@ -87,10 +87,10 @@ struct work {
 bool work_begin(struct work *work, uint64_t limit_us);
 void work_end(struct work *work);
 
-#define WORK_US	     (10 * USEC_PER_SEC) /* of one program; if it takes long: */
+#define WORK_US	     (10 * USEC_PER_SEC) /* limit of one program; of a slow one: */
 #define WORK_LONG_US (60 * USEC_PER_SEC)
 
-/* Before the secret of a link: a command with this word is no program's (netlink.c). */
+/* Before the secret of a link. A command with this word is done by netlink.c, not by a program. */
 #define DRBD_SECRET "--shared-secret="
 /* The exit status, or -errno as proc_run(). */
 int work_run(struct work *work, uint64_t limit_us, const char *const argv[]);
@@ -123,12 +123,13 @@ bool drbd_write_metadata(struct work *work);
  * none. 1: they are there; 0: not; -1: nobody knows. */
 int drbd_find_metadata(struct work *work);
 bool drbd_mark_metadata(struct work *work);
-/* All but its connection. */
+/* Brings the resource up with its disk, but does not connect it. */
 bool drbd_up(struct work *work);
 bool drbd_down(struct work *work);
 /* `discard`: this copy is to be overwritten, whatever is in it. */
 bool drbd_connect(struct work *work, bool discard);
-/* `force`: nobody is told. Else the other copy may go on, if it has to, and this one is old. */
+/* `force`: the other copy is not told. Without it the other may go on alone, and this one is
+ * old. */
 bool drbd_cut(struct work *work, bool force);
 /* Cuts it if it was made with other addresses than those that the configuration has now. */
 bool drbd_renew(struct work *w);
@@ -144,14 +145,16 @@ bool drbd_set_waiting(struct work *work);
 bool drbd_await_link(struct work *work);
 /* Nobody writes any more, and the other site has all that was written on its disk. */
 bool drbd_settle(struct work *work);
-/* Its connection is cut, which is not done here: that may hang. */
+/* Waits until somebody else has cut the connection: to cut it from here may hang (rule Y3c). */
 bool drbd_await_cut(struct work *work);
 /* Writes that wait are acknowledged. */
 bool drbd_go_on(struct work *work);
-/* The same where nobody may have them: its disk is taken away first (rule U7). */
+/* The same for writes that must not count: the disk is detached first (rule U7). */
 bool drbd_let_go(struct work *work);
 /* Two empty copies that are connected are complete. */
 bool drbd_declare_empty(struct work *work);
+/* Of 8.4: begins to copy all data to the other node. */
+bool drbd_overwrite_other(struct work *work);
 /* Where it is promoted: as large as both copies allow. */
 bool drbd_grow(struct work *work);
 
@@ -167,14 +170,14 @@ bool lvm_sizes(struct work *work, uint64_t ret[static LVM_SIZES], size_t *ret_n)
 bool lvm_make(struct work *work);
 /* `ret`: lvm_make() will write new metadata on what is there of a former copy. */
 bool lvm_begin_anew(struct work *work, bool *ret);
-/* It could have so many, as far as the volume group has room. */
+/* Whether the volume group has room to enlarge the volume to `bytes`. */
 bool lvm_fits(struct work *w, uint64_t bytes);
 #define LVM_PATH 200
 /* With all its snapshots. */
 bool lvm_remove(struct work *work);
 bool lvm_snapshot(struct work *work, const char *name);
 bool lvm_remove_snapshot(struct work *work, const char *name);
-/* Of the volume when it was made; 0: it does not say. */
+/* The size of the volume when the snapshot was made; 0: the snapshot does not say. */
 bool lvm_snapshot_size(struct work *work, const char *name, uint64_t *ret);
 /* Makes it readable, as the device `ret`. */
 bool lvm_open_snapshot(struct work *work, const char *name, char ret[static LVM_PATH]);
@@ -186,19 +189,19 @@ bool lvm_room(struct work *work, uint64_t *ret_bytes, uint64_t *ret_free);
 /* ---- top.c: the device that people use (rule U1) ---- */
 
 bool top_exists(const struct volume *volume);
-/* People are to find it: somebody has put it there, and did not take it away. */
+/* The link below VOLUME_DEVICES is there: the device was made for people, and not taken away. */
 bool top_is_meant(const struct volume *volume);
-/* On this DRBD device, under who uses it, too. `room_kib`: of that; 0: not known. */
+/* Puts it on this DRBD device, also while it is in use. `room_kib`: DRBD's size; 0: not known. */
 bool top_make(struct work *work, uint64_t room_kib);
 /* The same without the name by which people find it. */
 bool top_prepare(struct work *work, uint64_t room_kib);
 /* Whoever uses it is ended. `urgent`: at once. */
 bool top_remove(struct work *work, bool urgent);
 bool top_grow(struct work *work);
-/* Calls `act` until it is true, and ends whoever has the device `path` open. False: it is the
- * kernel, or there is no such device. */
+/* Calls `act` until it is true, and ends whoever has the device `path` open. False: the kernel uses
+ * the device, or there is none. */
 bool top_free(struct work *work, const char *path, bool urgent, bool (*act)(struct work *work));
-/* Somebody who held writes and was killed has left them so. */
+/* Lets writes go on that a top_hold() which was killed has left suspended. */
 void top_end_hold(struct work *work);
 /* Holds writes until our standard input is closed, for 2 s at most (rule U14). An exit status. */
 int top_hold(struct work *work);
@@ -230,7 +233,8 @@ bool site_is_half(struct work *work);
 /* The state that was kept takes the place of the half that is here (rule Y7). That may take hours,
  * and holds up nothing else. */
 bool site_restore(struct work *work);
-/* Who writes old data over it, or sees to it that nobody does: a descriptor. -1: somebody does. */
+/* Locks out a second writer of old data, and a start of the resource meanwhile: a descriptor. -1:
+ * somebody else has the lock. */
 int site_lock(struct work *work);
 /* All above the copy is as large as the volume should be. */
 bool site_grow(struct work *work);
@@ -244,8 +248,8 @@ bool snapshot_write_back(struct work *work, const char *name);
 
 /* ---- users.c ---- */
 
-/* Kills whoever uses it, or a file system on it, also those whose writes wait. False: it may be the
- * kernel itself, which tells others that a write has succeeded. */
+/* Kills whoever uses the volume, or a file system on it, also those whose writes wait. False: the
+ * kernel itself may use it, and would tell others that a write has succeeded. */
 bool users_end(struct work *work);
 
 /* ---- start.c: for resources of type volume. They return exit statuses ---- */

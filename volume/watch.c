@@ -25,7 +25,7 @@ struct hold {
 	struct proc_watch child;
 	struct proc_output output;
 	char printed[256];
-	int go;		  /* closed: they go on; -1: there is no hold */
+	int go;		  /* pipe to the child: closed, writes go on; -1: there is no hold */
 	uint32_t started; /* orders that are not answered yet; 0: none */
 	uint32_t ended;
 };
@@ -203,6 +203,7 @@ static void serve_events(struct watch *w)
 
 /* ---- snapshots of one moment (rule U14) ---- */
 
+/* Lets the writes go on that were held for a snapshot: the child sees the end of its input. */
 static void end_hold(struct hold *h)
 {
 	if (h->go >= 0)
@@ -210,7 +211,7 @@ static void end_hold(struct hold *h)
 	h->go = -1;
 }
 
-/* That of a volume; NULL: there is none. */
+/* The hold of a volume; NULL: there is none. */
 static struct hold *find_hold(struct watch *w, uint32_t id)
 {
 	for (size_t i = 0; i < HOLDS; i++)
@@ -284,7 +285,7 @@ union message {
 	struct volume_pair pair;
 };
 
-/* Only when the last message is there it is known what is not among them any more. */
+/* Only after the last settings it is known which volumes are not listed any more. */
 static void end_settings(struct watch *w)
 {
 	w->told = true;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Runs the programs of LVM, DRBD and the device mapper for one volume: locks, limits, failures. */
 #include "volume/volume.h"
 
 #include "util/clock.h"
@@ -51,7 +52,7 @@ static bool take_lock(struct work *w, const char *kind, ha_time until, int *ret)
 	return true;
 }
 
-/* In this order: who waits for a program that hangs keeps nobody from letting writes go on. */
+/* io-lock first: who waits for it must not have the other lock, which is needed to thaw. */
 bool work_begin(struct work *w, uint64_t limit_us)
 {
 	ha_time until = ha_time_add(clock_boot(), limit_us);
@@ -82,7 +83,8 @@ static bool only_looks(const char *program)
 	return strcmp(program, "lvs") == 0 || strcmp(program, "vgs") == 0;
 }
 
-/* What a program keeps for as long as it hangs in the kernel (rule U9c); 0: nothing. */
+/* The lock that a program gets as standard input, and so keeps for as long as it hangs in the
+ * kernel (rule U9c); 0: none. */
 static int lock_for(const struct work *w, const char *program)
 {
 	bool on_top =
@@ -93,7 +95,7 @@ static int lock_for(const struct work *w, const char *program)
 	return on_top && !w->thaws ? w->io_lock : w->lock;
 }
 
-/* drbd-utils 9 begin this one for each command to a module 8.4, which takes as long again. */
+/* With a module 8.4, drbdsetup of drbd-utils 9 only runs drbdsetup-84, which doubles the time. */
 static const char *find_program(const char *name)
 {
 	static const char old[] = "drbdsetup-84";

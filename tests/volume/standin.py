@@ -126,6 +126,7 @@ class Standin:
         self.lock = threading.RLock()
         self.cuts = set()
         self.resync_s = 0.05
+        self.stale_state = False
         os.makedirs(f'{folder}/bin')
         self.build = os.path.abspath(build)
         tool = self.make('volume_tool', f'{HERE}/tool.c')
@@ -378,6 +379,14 @@ class Standin:
             x.disk.current, x.state = uuid, 'UpToDate'
         for x in (r, r.other):
             x.in_sync(x.other)
+        if self.stale_state:  # what the other one said of itself when they met comes only now
+            r.other_state = 'Inconsistent'
+            r.tell()
+
+    def invalidate_remote(self, r, *_):
+        if self.nine or r.resync != 'Established':
+            raise Refused(11, f'{r.minor}: State change failed: (-15) Need a connection to start verify or resync')
+        threading.Thread(target=r.resynchronize, args=(r, r.other), daemon=True).start()
 
     def resize(self, r, *_):
         if 'Primary' not in (r.role, r.other and r.other.role):
