@@ -218,8 +218,7 @@ static void end_step(struct care *v)
 		v->copy.moved = true;
 	if (v->obeys) {
 		care_answer(v->agent, v->order.number, good ? "" : why);
-		v->order = v->let_go;
-		v->let_go.number = 0;
+		v->order.number = 0;
 		v->obeys = false;
 		return;
 	}
@@ -365,6 +364,27 @@ static void make_way(struct care *v)
 	proc_watch_kill(&v->child);
 }
 
+/*
+ * The order that may begin now. While writes wait that is only the one that ends them (U9c): what
+ * takes a snapshot back waits, all others are refused.
+ */
+static enum step next_order(struct care *v)
+{
+	bool frozen = v->copy.drbd.promoted && v->copy.drbd.frozen;
+	enum step step = ordered(v);
+
+	if (step != STEP_NONE &&
+	    (v->let_go.number || (frozen && step != STEP_LET_GO && step != STEP_UNSNAP))) {
+		care_answer(v->agent, v->order.number, "writes to it wait just now: try again");
+		v->order.number = 0;
+	}
+	if (v->let_go.number) {
+		v->order = v->let_go;
+		v->let_go.number = 0;
+	}
+	return frozen && ordered(v) == STEP_UNSNAP ? STEP_NONE : ordered(v);
+}
+
 static void begin_next(struct care *v)
 {
 	ha_time now = clock_boot();
@@ -374,7 +394,7 @@ static void begin_next(struct care *v)
 	step = plan_next(&v->copy);
 	end_pause(&v->retry);
 	end_pause(&v->pair_retry);
-	v->obeys = !is_urgent(step) && ordered(v) != STEP_NONE;
+	v->obeys = !is_urgent(step) && next_order(v) != STEP_NONE;
 	step = v->obeys ? ordered(v) : allowed(v, step);
 	if (step == STEP_NONE)
 		step = next_for_pair(v);
@@ -503,8 +523,6 @@ void care_order(struct care *v, const struct volume_order *order)
 		v->copy.drbd.split = false;
 		forgive(&v->retry);
 		care_answer(v->agent, order->number, "");
-	} else if (order->what != VOLUME_LET_GO && v->copy.drbd.promoted && v->copy.drbd.frozen) {
-		care_answer(v->agent, order->number, "writes to it wait just now: try again");
 	} else if (order->what == VOLUME_LET_GO && v->order.number && !v->let_go.number) {
 		v->let_go = *order; /* kept: the agent does not repeat this order */
 	} else if (v->order.number) {

@@ -214,19 +214,18 @@ bool lvm_open_snapshot(struct work *w, const char *name, char ret[static LVM_PAT
 		  "--ignoreactivationskip", path);
 }
 
-static bool remove_volume(struct work *w, const char *path)
-{
-	int r = work_run(w, WORK_LONG_US, WORDS("lvremove", "--yes", path));
-
-	return r == 0 || r == MISSING || work_fail(w, "cannot remove %.60s", path);
-}
-
+/* LVM ends with the same status whether it is gone already, or in use. "": the copy itself. */
 bool lvm_remove_snapshot(struct work *w, const char *name)
 {
 	char path[192];
+	struct copy left;
+	int r;
 
 	find_path(w->v, name, path);
-	return remove_volume(w, path);
+	r = work_run(w, WORK_LONG_US, WORDS("lvremove", "--yes", path));
+	if (r == 0 || (r == MISSING && look_at(w, name, &left) && !left.exists))
+		return true;
+	return work_fail(w, "cannot remove %.60s: is it in use?", path);
 }
 
 struct snapshot {
@@ -282,10 +281,7 @@ static bool remove_one(struct work *w, const struct snapshot *s)
 
 bool lvm_remove(struct work *w)
 {
-	char path[192];
-
-	find_path(w->v, "", path);
-	return (!*w->v->pool || for_each(w, remove_one)) && remove_volume(w, path);
+	return (!*w->v->pool || for_each(w, remove_one)) && lvm_remove_snapshot(w, "");
 }
 
 bool lvm_room(struct work *w, uint64_t *ret_bytes, uint64_t *ret_free)

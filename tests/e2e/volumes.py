@@ -323,6 +323,7 @@ def volume_back(_):
         put('old')
         c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--wait')
         listed = json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)
+        check(json.loads(c.cli('n3', 'volume', 'snapshots', '1', '--json').stdout) == listed, 'by its id it has other snapshots')
         check([(s['name'], sorted(s['servers']), s['bytes']) for s in listed['snapshots']] == [('monday', ['n1', 'n2'], 8 << 20)], f'{listed}')
         put('new')
 

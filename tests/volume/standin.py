@@ -47,6 +47,7 @@ class Node:
         self.count, self.trouble = 0, None  # commands until now; (how, which of them)
         self.disk_hangs = False  # one that has nothing to do with volumes
         self.hangs = None  # a program that always does
+        self.opened = set()  # logical volumes that somebody uses
         self.log = []
         os.makedirs(f'{self.folder}/mapper')
         os.makedirs(f'{self.folder}/holdfast')
@@ -511,6 +512,8 @@ class Standin:
         os.truncate(v.path, v.size)
 
     def lvremove(self, node, argv):
+        if argv[1] in node.opened:
+            raise Refused(5, f'  Logical volume {argv[1]} in use.')
         words, _ = self.options(argv)
         os.unlink(self.volume(node, words[0]).path)
         del node.volumes[words[0]]
