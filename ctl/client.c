@@ -263,7 +263,7 @@ static int receive_line(struct ctl_client *client, ha_time deadline, char *line,
 	return 0;
 }
 
-/* -EREMOTEIO, -ENXIO: there is none, `error` is the sentence that says why. */
+/* -EREMOTEIO, -ENXIO: there is no way to the node, `error` is the sentence that says why. */
 static int receive_way(struct ctl_client *client, ha_time deadline, char error[CTL_HOST_ERROR_SIZE])
 {
 	char line[CTL_HOST_ERROR_SIZE], word[32];

@@ -93,11 +93,11 @@ void ctl_session_done(struct ctl_session *session);
 
 void ctl_service_call(struct ctl_call *call, const struct ctl_service *service, const char *method,
 		      json_t *parameters);
-/* The error for a method that no table row has. */
 /* The name of a parameter that `method` does not take, as of one that was mistyped; NULL: there is
  * none. */
 const char *ctl_service_strange(const struct ctl_service *service, const char *method,
 				const json_t *parameters);
+/* The error for a method that no table row has. */
 void ctl_service_unknown(struct ctl_call *call, const struct ctl_service *service,
 			 const char *method);
 

@@ -17,7 +17,7 @@
 #define TRIED_MAX  8	     /* at once: others of this user have connections, too */
 #define TRIED_LONG 500000ULL /* whoever has begun to answer ends soon */
 
-/* What it says of the cluster; with the servers if `servers`. */
+/* What the agent says of the cluster; with the servers if `servers`. */
 static int ask(struct ctl_client *client, bool servers, uint64_t timeout_us, json_t **ret)
 {
 	json_t *reply = NULL;
@@ -54,7 +54,7 @@ static bool is_near(const json_t *server)
 	return !field_is(server, "state", "silent") && !field_is(server, "state", "unknown");
 }
 
-/* First whom this node hears. */
+/* Begins to connect to other nodes, first to those that this node hears. */
 static size_t begin_all(const char *path, const json_t *status, struct tried tried[TRIED_MAX])
 {
 	const json_t *server;
@@ -72,7 +72,7 @@ static size_t begin_all(const char *path, const json_t *status, struct tried tri
 	return n;
 }
 
-/* The next one that there is a way to, or that there is none; false: the time is over. */
+/* The next node of which the channel says whether there is a way to it; false: none in time. */
 static bool wait_for_one(struct tried tried[TRIED_MAX], size_t n, ha_time until, size_t *ret)
 {
 	struct pollfd fds[TRIED_MAX];

@@ -343,7 +343,7 @@ static unsigned int count_user(const struct ctl_server *server, uid_t uid)
  * of those that ask nothing, else of all. */
 static void make_room(struct ctl_server *server, const struct ctl_peer *peer)
 {
-	unsigned int most = 2 * count_user(server, peer->uid) + 4; /* fewer, also afterwards */
+	unsigned int most = 2 * count_user(server, peer->uid) + 4; /* a user with 2 more */
 	struct ctl_conn *last = NULL, *conn = NULL;
 
 	if (peer->uid == 0 || peer->access == CTL_ACCESS_NONE)

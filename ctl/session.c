@@ -173,7 +173,7 @@ char *ctl_call_giver(const struct ctl_call *call, char giver[CTL_GIVER_SIZE])
 		(void)snprintf(giver, CTL_GIVER_SIZE, "%s", who);
 	else if (call->session->peer.speaks && !origin)
 		(void)snprintf(giver, CTL_GIVER_SIZE, "%s", name);
-	else /* anybody could say so: who he is stands beside it */
+	else /* anybody could claim that name: the real user stands beside it */
 		(void)snprintf(giver, CTL_GIVER_SIZE, "%.*s (%s)",
 			       (int)utf8_part(name, strlen(name), CTL_GIVER_SIZE - 4 - strlen(who)),
 			       name, who);
@@ -209,7 +209,7 @@ void ctl_lower(struct ctl_call *call, json_t *parameters, void *)
 				json_pack("{s:s}", "needs", "root"));
 		return;
 	}
-	/* another site: it has methods of its own, which are for nobody else */
+	/* "none" is for another site: it has methods of its own, which are for nobody else */
 	if (wanted == CTL_ACCESS_NONE && (!access || strcmp(access, "none") != 0)) {
 		ctl_reply_invalid(call, "access");
 		return;
@@ -320,7 +320,7 @@ static void dispatch(struct ctl_call *call, const struct request *request, json_
 		refuse_access(call, service, method->access);
 		return;
 	}
-	/* Sites may have other versions of this one. */
+	/* Methods for other sites take unknown parameters: a site may run another version. */
 	strange = method->access == CTL_ACCESS_NONE
 			  ? NULL
 			  : ctl_service_strange(service, method->name, parameters);

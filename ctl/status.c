@@ -71,7 +71,7 @@ json_t *status_encode(const struct status_field *fields, const void *object)
 	int r = json ? 0 : -1;
 
 	for (const struct status_field *f = fields; f->name; f++)
-		if (f->at != STATUS_ALSO) /* after a failure, too: it takes lists over */
+		if (f->at != STATUS_ALSO) /* after a failure, too: the lists must be taken over */
 			r |= json_object_set_new(json, f->name, value(f, object));
 	if (r == 0)
 		return json;

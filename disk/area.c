@@ -127,7 +127,7 @@ static void code_beat(struct codec *c, struct disk_beat *beat)
 	codec_bit(c, &bits, &beat->empty);
 	codec_bit(c, &bits, &beat->fit);
 	codec_bits_end(c, &bits);
-	/* whoever adds to them must not come back to 0 */
+	/* limits, so that adding to these numbers cannot overflow */
 	codec_check(c, beat->incarnation <= EPOCH_MAX && beat->claim <= EPOCH_MAX &&
 			       beat->hold_us <= EVENT_TIME_MAX && beat->epoch <= EPOCH_MAX &&
 			       beat->installed <= EPOCH_MAX && beat->mode < NODE_MODE_COUNT_);

@@ -226,7 +226,7 @@ static int is_used(const char *name, void *userdata)
 	return fd < 0 && errno == EBUSY;
 }
 
-/* Whoever only asks this has it for himself for a moment, too: a look at what was just stopped. */
+/* Asks several times: another process that only asks this has the disk for itself for a moment. */
 bool disk_is_used(const char *name)
 {
 	const struct timespec pause = {.tv_nsec = PAUSE_NS};

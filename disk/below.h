@@ -9,7 +9,7 @@
 /* Something on this disk is in use on this node: mounted, or open for one program alone. */
 bool disk_is_used(const char *name);
 bool disk_is_multipath(const char *name);
-/* ... which has so many paths, also such as do not work. */
+/* The paths of a multipath device, also those that do not work. */
 unsigned int disk_count_paths(const char *name);
 /* A disk that both have; NULL: there is none. */
 const char *disks_find_same(const struct reserve_disks *a, const struct reserve_disks *b);

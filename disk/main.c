@@ -151,8 +151,8 @@ static void outlive_others(void)
 		(void)lseek(fd, 0, SEEK_SET); /* not allowed, as in a container: it stays */
 }
 
-/* The lease of the only node that is left depends on it, also when the machine is overloaded or out
- * of memory. */
+/* The lease of the only node that is left depends on this process, also when the machine is
+ * overloaded or out of memory. */
 static void be_punctual(void)
 {
 	if (mlockall(MCL_CURRENT | MCL_FUTURE) < 0 || setpriority(PRIO_PROCESS, 0, -20) < 0 ||
@@ -253,7 +253,7 @@ static int tell_label(struct medium *m)
 	return r < 0 ? DISK_FAILED : 0;
 }
 
-/* `disk init` on another node told only that one. */
+/* `disk init` on another node has told only that node's udev: here the link may be missing yet. */
 static int open_named(struct medium *m)
 {
 	int r = medium_open(m, O_RDONLY);

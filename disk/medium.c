@@ -12,7 +12,7 @@
 #include <sys/ioctl.h>
 #include <sys/sysmacros.h>
 
-/* Of two places of which one is damaged: it may just be being written. */
+/* Reads of a pair with a damaged place: that one may just be being written. */
 #define LOOKS 3
 
 static const char *reason(int r)
@@ -118,7 +118,8 @@ static int read_pairs(struct medium *m, enum area_kind kind, unsigned int node, 
 	return 0;
 }
 
-/* Of a pair in `data`. How many are damaged: if any is, they have to be read again (rule B2a). */
+/* Finds the newest record of a pair in `data`. Returns how many places are damaged: if any is, they
+ * have to be read again (rule B2a). */
 static unsigned int choose(struct medium *m, enum area_kind kind, unsigned int pair,
 			   struct newest *ret)
 {

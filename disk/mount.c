@@ -90,10 +90,10 @@ static bool point_is_hidden(const char *path, int id)
 }
 
 /*
- * Another path to it, for as long as the returned descriptor is open. `around`: where the mount is
- * mounted within which it lies. -errno.
- * No path leads to a folder below a mount. But a copy of the mount that the folder is on, without
- * what is mounted within, shows it and tells its handle; and a handle is opened without a path.
+ * A path to a hidden mount point, for as long as the returned descriptor is open. `around`: the
+ * mount point of the mount within which it lies. -errno. No path leads to a folder below a mount.
+ * But a copy of the mount that the folder is on, without what is mounted within, shows it and tells
+ * its handle; and a handle is opened without a path.
  */
 static int point_reach(const char *around, const char *path, char ret[static PATH_MAX])
 {
@@ -222,7 +222,7 @@ static bool look_at_mounts(struct work *w)
 	       mnt_table_parse_file(w->mounts, "/proc/self/mountinfo") == 0;
 }
 
-/* Before it is mounted: else a stop would not know of it. */
+/* The note is written before the mount: else a stop might not know of that mount. */
 static bool write_note(struct work *w)
 {
 	int r = note_write(w->wanted->note, w->device, &w->wanted->node);
@@ -294,7 +294,7 @@ static bool has_option(const char *options, const char *name)
 
 /* ---- the disks below (docs/disk.md, Reservations) ---- */
 
-/* Those of its volume group: it need not be active. */
+/* The disks below the device; with `lvm` those of its volume group, which need not be active. */
 static bool find_disks(struct work *w)
 {
 	const char *device = w->wanted->device;
@@ -304,7 +304,7 @@ static bool find_disks(struct work *w)
 			       : reserve_add_disks(&w->disks, w->device, w->why)) >= 0;
 }
 
-/* Rule E10. */
+/* The quorum disk must not be on a disk that is reserved for one node (rule E10). */
 static bool has_quorum_disk(struct work *w)
 {
 	struct reserve_disks quorum = {0};
@@ -320,7 +320,7 @@ static bool has_quorum_disk(struct work *w)
 	return same;
 }
 
-/* Rule E3. */
+/* Reserves the disks for this node, if the resource wants that (rule E3). */
 static bool take_disks(struct work *w)
 {
 	if (!*w->wanted->node.cluster)
@@ -335,7 +335,7 @@ static bool take_disks(struct work *w)
 	       reserve_take(&w->disks, &w->wanted->node, w->why) == RESERVE_DONE;
 }
 
-/* Rule E6, of what is mounted. */
+/* Whether the disks of what is mounted are still reserved for this node (rule E6). */
 static enum reserve_result look_at_disks(struct work *w)
 {
 	if (!w->note.node.cluster || !*w->note.node.cluster)
@@ -493,8 +493,8 @@ static enum mount_result start(struct work *w)
 	return prepare_and_mount(w);
 }
 
-/* What an earlier stop has left, of a disk that others have had since (E6, E13); or what another
- * mount hides (G31). */
+/* A mount that is of no use: an earlier stop has left it, and others have had the disk since (E6,
+ * E13); or another mount hides it (G31). */
 static bool is_dead(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
 {
 	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
@@ -527,8 +527,8 @@ static void tell_ended(struct work *w, const struct proc_users *users)
 		    users->n > 2 ? " and others" : "");
 }
 
-/* One of others that is mounted elsewhere, too: /dev or /proc of a chroot, or a folder from another
- * disk. Who uses that has nothing to do with ours. */
+/* Another file system than ours that is mounted elsewhere, too: /dev or /proc of a chroot, or a
+ * folder from another disk. Who uses that has nothing to do with ours. */
 static bool is_lent(const struct work *w, struct libmnt_fs *fs)
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
@@ -541,7 +541,7 @@ static bool is_lent(const struct work *w, struct libmnt_fs *fs)
 	return found && !is_ours(w, fs);
 }
 
-/* Rule G31: also one that another mount hides. */
+/* Rule G31: a path to this mount, also if another mount hides it. */
 static const char *find_path(const struct work *w, struct libmnt_fs *fs, char buf[static PATH_MAX],
 			     int *ret_fd)
 {
@@ -588,8 +588,8 @@ static bool unmount(struct work *w, struct libmnt_fs *fs)
 	return true;
 }
 
-/* Containers may still have it, each in a namespace of its own. One that we have not mounted is
- * theirs, and nobody is ended for it. */
+/* Containers may still have the device mounted, each in a namespace of its own. If we have not
+ * mounted it, it is theirs, and nobody is ended for it. */
 static bool free_device(struct work *w)
 {
 	struct proc_users users = {.urgent = w->urgent, .of = PROC_USERS_OF_MOUNTS};
@@ -669,7 +669,7 @@ static enum mount_result stop(struct work *w)
 {
 	if (!begin(w))
 		return MOUNT_FAILED;
-	/* what they read comes from memory now, and what they write goes nowhere */
+	/* if the disk was taken, its users read from memory, and what they write goes nowhere */
 	w->urgent = w->wanted->urgent || (w->noted && look_at_disks(w) == RESERVE_TAKEN);
 	if (!unmount_all(w) || !free_device(w) || !deactivate(w))
 		return MOUNT_FAILED;
@@ -705,7 +705,7 @@ enum mount_result mount_find(const struct mount *wanted, char why[static MOUNT_W
 	return MOUNT_IN_USE;
 }
 
-/* ext4 and others do that when the disk errs. Since Linux 6.15 they go on to call it "rw". */
+/* ext4 and others go read-only when the disk errs. Since Linux 6.15 they go on to call it "rw". */
 static bool was_given_up(const struct mount *wanted, struct libmnt_fs *fs)
 {
 	const char *options = mnt_fs_get_fs_options(fs);
@@ -772,7 +772,7 @@ enum mount_result mount_test(const struct mount *wanted, char why[static MOUNT_W
 
 #define MOUNTS "/proc/self/mountinfo"
 
-/* Of the lines that name a device as their source. -errno */
+/* A hash of the lines that name a device as their source. -errno */
 static int read_mounts(FILE *f, uint64_t *ret)
 {
 	_cleanup_free_ char *line = NULL;

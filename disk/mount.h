@@ -20,12 +20,12 @@ struct mount {
 	const char *mount_point;
 	const char *filesystem; /* "": what is found on it */
 	const char *options;	/* of mount(8) */
-	const char *note;	/* what is remembered from before it is mounted until it is free */
+	const char *note;	/* a file that names the device, until it is free again */
 	/* No cluster: nobody else is kept from writing to its disks (rule E1). `off` counts in any
 	 * case. */
 	struct reserve_node node;
 	const char *quorum; /* the quorum disk, which all nodes must be able to write to */
-	bool lvm;	    /* it is a logical wanted, which is active only where it is used */
+	bool lvm;	    /* it is a logical volume, which is active only where it is used */
 	bool check;	    /* the file system, before it is mounted */
 	bool urgent;	    /* stop: what uses it is killed at once */
 	bool guest; /* its group never runs on this node: whoever mounts it is somebody else */
@@ -59,7 +59,7 @@ _must_check_ int changes_wait(const char *former);
 
 /* ---- superblock.c ---- */
 
-/* A journal is replayed by the mount: only after errors it needs more. True for others. */
+/* The mount replays the journal, so ext needs a check only after errors. True if it is not ext. */
 bool ext_needs_check(const char *device);
 /* ext4's protection against two mounts makes a node wait that takes a file system over from one
  * that died with it. That is not needed if the last who wrote is one of `off`; NULL: if nobody else

@@ -17,7 +17,7 @@
 #include <stdio.h>
 
 #define KEYS	   "/etc/multipath/prkeys"
-#define BAD_CONFIG 1 /* its exit status: multipath.conf has another key, or none */
+#define BAD_CONFIG 1 /* exit status of mpathpersist: multipath.conf has another key, or none */
 
 /* multipathd adds keys without flushing them. After a power cut there may be zeros in their place,
  * behind which it finds none, and so it refuses every key from then on. */

@@ -29,7 +29,7 @@ static uint8_t chunk[CHUNK] __attribute__((aligned(AREA_BLOCK)));
 
 /* ---- who uses it ---- */
 
-/* Of LVM, RAID or multipath: the device that it is a part of. */
+/* The device of LVM, RAID or multipath that this one is a part of. */
 static bool find_holder(dev_t device, char ret[static NAME_MAX + 1])
 {
 	char path[64];
@@ -68,7 +68,7 @@ static int say_who(struct medium *m, dev_t device)
 	return -EBUSY;
 }
 
-/* For us alone. */
+/* Opens the device for us alone. */
 static int open_device(struct medium *m, struct stat *ret)
 {
 	int r;
@@ -82,7 +82,7 @@ static int open_device(struct medium *m, struct stat *ret)
 	return r == -EBUSY ? say_who(m, ret->st_rdev) : r;
 }
 
-/* Whoever runs has written by then: it does so five times in each timeout. */
+/* How long to watch the slots for a writer: a node that runs writes five times in each timeout. */
 static uint64_t watch_us(const struct newest slots[NODES_MAX])
 {
 	uint64_t longest = 0;
@@ -273,7 +273,7 @@ int prepare_wipe(struct medium *m)
 		r = medium_look(m);
 	if (r >= 0)
 		r = refuse_writer(m);
-	if (r >= 0 || r == -EBADMSG) /* a damaged label is one */
+	if (r >= 0 || r == -EBADMSG) /* a damaged label is wiped, too */
 		r = medium_write(m, 0, memset(chunk, 0, AREA_BLOCK), AREA_BLOCK);
 	medium_close(m);
 	if (r >= 0)

@@ -16,7 +16,7 @@
 #include <sys/socket.h>
 #include <time.h>
 
-/* For a former process that is about to end. */
+/* Tries for the lock and the disk, which a former process that is about to end may still have. */
 #define TRIES  10
 #define TRY_NS 50000000L
 
@@ -39,7 +39,7 @@ struct worker {
 
 /* ---- before anything is written ---- */
 
-/* False: that is enough. */
+/* Waits before the next try. False: there were enough. */
 static bool wait_again(int *tries)
 {
 	const struct timespec pause = {.tv_nsec = TRY_NS};
@@ -73,7 +73,7 @@ static int open_disk(struct worker *w)
 		r = medium_open(&w->disk, O_RDWR | O_EXCL);
 	while (r == -EBUSY && wait_again(&tries));
 	w->slot.serial = w->state.serial = 0;
-	/* `disk init` on another node told only that one */
+	/* `disk init` on another node has told only that node's udev */
 	if (r == -ENOENT && !w->asked_udev &&
 	    strncmp(w->disk.device, UDEV_LINKS, strlen(UDEV_LINKS)) == 0) {
 		w->asked_udev = true;
@@ -104,7 +104,7 @@ static int look_at_label(struct worker *w)
 {
 	int r = medium_look(&w->disk);
 
-	if (r == -ENOENT) /* it was one: nobody should be led to make one of what is there now */
+	if (r == -ENOENT) /* it was a quorum disk: no advice to run `disk init` on what is there */
 		return medium_fail(&w->disk, r,
 				   "%.40s is another disk, or its label was overwritten",
 				   w->disk.device);
@@ -190,8 +190,8 @@ static bool is_older(const struct worker *w, const struct newest *slot)
 	       (serial < w->slot.written || (slot->former < serial && serial - slot->former > 2));
 }
 
-/* Of a damaged slot of its own a node knows the rest: only a hold of its last life may still last
- * (rule B9). */
+/* A node can do without its own slot if that is damaged: it only has to assume that a hold of its
+ * last life still lasts (rule B9). */
 static int read_slots(struct worker *w, struct disk_beat beats[NODES_MAX])
 {
 	const struct quorum *q = w->quorum;
@@ -211,7 +211,7 @@ static int read_slots(struct worker *w, struct disk_beat beats[NODES_MAX])
 	return r;
 }
 
-/* One that cannot be read hurries nobody: it is no proof either way (rule B13). */
+/* An order that is damaged counts as none: it is no proof either way (rule B13). */
 static int read_order(struct worker *w, struct disk_order *ret)
 {
 	struct newest last;

@@ -24,7 +24,7 @@ struct medium {
 
 #define medium_fail(m, r, ...) say_why((m)->why, sizeof((m)->why), r, __VA_ARGS__)
 
-/* `how`: flags of open(2). What it returns is 0 or -errno, as of all of them. */
+/* `how`: flags of open(2). It returns 0 or -errno, as all functions here do. */
 _must_check_ int medium_open(struct medium *medium, int how);
 void medium_close(struct medium *medium);
 /* Reads its label, which must be whole and fit its size. */
@@ -73,7 +73,7 @@ _must_check_ int prepare_init(struct medium *medium, struct area_label *label, b
 /* Removes the label. */
 _must_check_ int prepare_wipe(struct medium *medium);
 
-/* udev(7) finds out what is to have a name below this. */
+/* Where udev(7) names quorum disks. The functions make it look at one device, or all, again. */
 #define UDEV_LINKS "/dev/holdfast/"
 void udev_look_at(dev_t device);
 void udev_look_at_all(void);

@@ -125,7 +125,7 @@ static int give(struct claim *claim, struct scsi_order order)
 	pause = (struct timespec){.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L};
 	(void)nanosleep(&pause, NULL);
 	claim->last = order;
-	/* not every disk can remember it (E7) */
+	/* not every disk keeps a key without power (E7): every other try does not ask for that */
 	order.lasts = order.action == SCSI_REGISTER && order.other && claim->same % 2 == 0;
 	claim->same++;
 	(void)snprintf(claim->error, sizeof claim->error, "%s: orders have no effect",
@@ -134,7 +134,7 @@ static int give(struct claim *claim, struct scsi_order order)
 	return scsi_ask(&claim->disk, true, &claim->now, claim->why);
 }
 
-/* What is left to be done until our key is the only one, and has the reservation. False: it is. */
+/* The next order, until our key is the only one and has the reservation. False: none is left. */
 static bool find_order(const struct scsi_holders *now, uint64_t key, struct scsi_order *ret)
 {
 	bool registered = false;
@@ -191,7 +191,8 @@ static enum reserve_result refuse(struct claim *claim, uint64_t obstacle)
 	return RESERVE_TAKEN;
 }
 
-/* Rule E6: what it could not write any more would be written after all. */
+/* Rule E6: this node has lost its key while the disk is still in use here. With a new key, what it
+ * could not write any more would be written after all. */
 static bool is_stale(const struct claim *claim)
 {
 	uint64_t key;
@@ -206,7 +207,7 @@ static bool is_stale(const struct claim *claim)
 static enum reserve_result take(struct claim *claim)
 {
 	const uint64_t key = own_key(claim->node);
-	/* always, for a path may have come since */
+	/* the key is always registered first, for a path may have come since */
 	struct scsi_order order = {.action = SCSI_REGISTER, .other = key};
 	uint64_t other;
 
@@ -265,7 +266,7 @@ static enum reserve_result join(struct claim *claim)
 
 	if (begin(claim) < 0 || is_stale(claim))
 		return RESERVE_FAILED;
-	/* one that has it alone has been given it by the cluster */
+	/* a key with an epoch is that of a node which the cluster has given the disk for itself */
 	if (now->type != SCSI_FREE && (uint32_t)now->holder &&
 	    !is_same_node(now->holder, own_key(claim->node))) {
 		(void)snprintf(claim->why, RESERVE_WHY_SIZE, "%s has the disk for itself",

@@ -35,7 +35,7 @@ int scsi_open(const char *name, struct scsi_disk *ret, char why[static RESERVE_W
 {
 	*ret = (struct scsi_disk){.multipath = disk_is_multipath(name)};
 	(void)snprintf(ret->path, sizeof ret->path, "/dev/%s", name);
-	/* to write is not asked for: when that ends udev would look at the whole disk again */
+	/* read-only: after a close for writing udev would look at the whole disk again */
 	ret->fd = open(ret->path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	return ret->fd < 0 ? say_why(why, RESERVE_WHY_SIZE, -errno, "cannot open %s: %.40s",
 				     ret->path, strerror(errno))
@@ -71,7 +71,7 @@ static int fail(const struct scsi_disk *disk, int answer, char why[static RESERV
 
 /* ---- reading ---- */
 
-/* What the next attempt may not meet: something has happened to it, or it is busy. */
+/* A failure that may pass: something has happened to the disk, or it is busy. */
 static bool passes(int answer)
 {
 	return answer == SG_LIB_CAT_UNIT_ATTENTION || answer == SG_LIB_CAT_NOT_READY ||
@@ -175,8 +175,8 @@ int scsi_order(const struct scsi_disk *disk, const struct scsi_order *order,
 	return answer == 0 ? 0 : fail(disk, answer, why);
 }
 
-/* Of a key that nobody has: a conflict. Only a disk that takes the one without the other has not
- * got it; what else it complains of is none of our business here. */
+/* Preempts a key that nobody has, which is only a conflict. A disk fails the test only if it knows
+ * PREEMPT but not PREEMPT AND ABORT; what else it complains of is none of our business here. */
 int scsi_test(const struct scsi_disk *disk, uint64_t key, char why[static RESERVE_WHY_SIZE])
 {
 	const struct scsi_order order = {.key = key, .other = ~key};

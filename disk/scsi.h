@@ -30,7 +30,7 @@ struct scsi_holders {
 	size_t n;
 	uint64_t key[SCSI_KEYS_MAX]; /* registered: each once for each path */
 };
-/* `keys`: else it is asked for the reservation alone. -errno, with `why`. */
+/* Without `keys` the disk is asked for the reservation alone. -errno, with `why`. */
 _must_check_ int scsi_ask(const struct scsi_disk *disk, bool keys, struct scsi_holders *ret,
 			  char why[static RESERVE_WHY_SIZE]);
 
@@ -55,7 +55,7 @@ int multipath_order(const struct scsi_disk *disk, const struct scsi_order *order
 /* The file in which multipathd remembers keys. 1: it was damaged; -errno. */
 int multipath_mend_keys(const char *path);
 
-/* It knows SCSI_PREEMPT, which is needed only when its owner is lost. -EOPNOTSUPP, with `why`. */
+/* Whether the disk knows SCSI_PREEMPT, which only a failover needs. -EOPNOTSUPP, with `why`. */
 _must_check_ int scsi_test(const struct scsi_disk *disk, uint64_t key,
 			   char why[static RESERVE_WHY_SIZE]);
 

@@ -55,7 +55,7 @@ struct super {
 	uint8_t bytes[SUPER_SIZE];
 };
 
-/* 1: it is one; 0: it is another file system. */
+/* 1: it is ext2, 3 or 4; 0: it is another file system. */
 static int open_super(const char *device, struct super *ret)
 {
 	int r;

@@ -54,7 +54,7 @@ bool fence_metadata_offers(const struct fence_metadata *meta, enum fence_meta_ac
 /* The parameter of this name; NULL. */
 const struct fence_meta_param *fence_metadata_find(const struct fence_metadata *meta,
 						   const char *name);
-/* Its choices have this one. */
+/* Whether `value` is among the choices of `param`. */
 bool fence_metadata_has_option(const struct fence_metadata *meta,
 			       const struct fence_meta_param *param, const char *value);
 
@@ -82,7 +82,7 @@ struct fence_metadata_reading {
 };
 void fence_metadata_begin(struct fence_metadata_reading *reading, const char *path,
 			  uint64_t limit_us);
-/* The end of the text, as fence_metadata_read(). */
+/* Waits for the end of the metadata, and parses them; errors as of fence_metadata_read(). */
 _must_check_ int fence_metadata_end(struct fence_metadata_reading *reading,
 				    struct fence_metadata *ret, char why[FENCE_METADATA_WHY]);
 

@@ -125,7 +125,7 @@ static bool is_given(const struct check *check, const char *name)
 	return check->plugs == 2 && strcmp(name, "plug") == 0;
 }
 
-/* Under its name, one of before, or one that names a file or a program in its place. */
+/* Given under its name, its former name, or as NAME_file or NAME_script. */
 static bool is_given_somehow(const struct check *check, const struct fence_meta_param *param)
 {
 	static const char *const ways[] = {"_file", "_script"};
@@ -199,7 +199,7 @@ void fence_metadata_begin(struct fence_metadata_reading *reading, const char *pa
 {
 	static const char order[] = "action=metadata\n";
 	_cleanup_close_ int input = file_in_memory("fence-metadata", order, sizeof order - 1);
-	/* Else those of old agents would be in every journal, and on the terminal. */
+	/* Else Python's warnings of old agents would be in every journal, and on the terminal. */
 	char *const env[] = {fence_environment[0], fence_environment[1], fence_environment[2],
 			     (char[]){"PYTHONWARNINGS=ignore"}, NULL};
 	const struct proc_program program = {.argv = (char *[]){(char *)(uintptr_t)path,

@@ -160,7 +160,7 @@ static size_t same_agent(const struct fence_work *work, size_t i)
 	return k;
 }
 
-/* Ours switch power; of others their metadata say it, which are read while they work. */
+/* Our agents switch power. Whether others do is in their metadata, read while they work. */
 static void begin_asking(struct level *level)
 {
 	struct fence_work *work = level->work;
@@ -186,7 +186,8 @@ static bool judge_agent(struct level *level, size_t i)
 	return ok;
 }
 
-/* In any doubt not. `good`: all else is; if it is not, this does not matter any more. */
+/* Whether all foreign agents cut what their devices are configured to cut; in any doubt not.
+ * `good`: the work has succeeded; if not, the result is false anyway. */
 static bool cut_power(struct level *level, bool good)
 {
 	struct fence_work *work = level->work;
@@ -216,7 +217,7 @@ static bool confirm_off(struct level *level)
 
 	if (!do_some(level, "off", all_units(work)))
 		return false;
-	/* Ours have read it twice, by sessions of their own; of several, one may be on again. */
+	/* Our agents have read "off" twice themselves; of several devices one may be on again. */
 	if (work->n == 1 && work->unit[0].kind != FENCE_UNIT_FOREIGN) {
 		level->end.power = FENCE_READ_OFF;
 		return true;
@@ -333,7 +334,7 @@ static bool test(struct level *level)
 }
 
 /* reset and cycle of one device, as far as its agent has them: by its action, or by a reboot that
- * the device does by itself. 0: neither. */
+ * the device does by itself. False: it has neither. */
 static bool one_action(struct level *level, enum fence_meta_action wanted, struct fence_action *ret)
 {
 	const struct fence_meta_param *method = fence_metadata_find(level->meta, "method");
@@ -397,7 +398,7 @@ static bool carry_out(struct level *level)
 		return test(level);
 	case FENCE_VERB_STATUS:
 		return look(level);
-	case FENCE_VERB_CHECK: /* one whose `off` would not count is found before a node dies */
+	case FENCE_VERB_CHECK: /* finds a device whose `off` would not count, in good time */
 		begin_asking(level);
 		return cut_power(level, check(level));
 	case FENCE_VERB_COUNT_:

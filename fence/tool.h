@@ -46,7 +46,7 @@ struct fence_action {
 	unsigned int mask;
 	bool reads; /* exit code 2 means off */
 };
-/* Tells each of them, and the line of each as it ends. True: all are ok. */
+/* Runs the agent of each unit of the mask, and prints its line as it ends. True: all are ok. */
 bool fence_work_run(struct fence_work *work, const struct fence_action *action);
 /* The result of a step that is no run of an agent. */
 void fence_work_say(struct fence_work *work, size_t i, const char *step);
@@ -54,11 +54,11 @@ void fence_work_end(struct fence_work *work, const char *result, const struct fe
 
 struct fence_task {
 	const struct config *config;
-	uint8_t self, target, level; /* the last one from 0 */
+	uint8_t self, target, level; /* `level` counts from 0 */
 	enum fence_verb verb;
 	int out;
 };
-/* Does it and says it: the exit code. Blocks signals for itself. */
+/* Carries out the task and prints its lines; returns the exit code. Blocks signals for itself. */
 int fence_tool_do(const struct fence_task *task);
 
 #endif

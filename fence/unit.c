@@ -98,7 +98,7 @@ static bool is_named(const char *pair, const char *name)
 	return strncmp(pair, name, n) == 0 && pair[n] == '=';
 }
 
-/* Without what stands for where the BMC is. */
+/* Parameters that are not passed on: action, a plug given otherwise, inband the BMC's address. */
 static bool left_out(const struct fence_unit *unit, const struct fence_unit_for *what,
 		     const char *pair)
 {

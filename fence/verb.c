@@ -43,7 +43,7 @@ uint64_t fence_verb_limit_us(const struct config *config, uint8_t target, uint8_
 	uint64_t us = config_fence_level_us(config, target, level);
 
 	switch (verb) {
-	case FENCE_VERB_RESET: /* their way is asked for, and may be off and on */
+	case FENCE_VERB_RESET: /* metadata are read first, and off and on may follow */
 	case FENCE_VERB_CYCLE:
 	case FENCE_VERB_DIAG:
 	case FENCE_VERB_TEST:
@@ -61,7 +61,7 @@ uint64_t fence_verb_limit_us(const struct config *config, uint8_t target, uint8_
 
 /* ---- lines ---- */
 
-/* A string that fits, cut if it is `text`; absent is empty. */
+/* A string member, which must fit; absent or null is empty. */
 static bool take_string(const json_t *line, const char *key, char *to, size_t size)
 {
 	const json_t *value = json_object_get(line, key);

@@ -18,7 +18,7 @@
 
 /* ---- what is said ---- */
 
-/* It may have been cut within a character, or be none from the beginning. */
+/* The text may have been cut within a character, or never have been UTF-8. */
 static json_t *text_json(const char *text, size_t size)
 {
 	char copy[FENCE_TEXT];
@@ -90,8 +90,8 @@ static void judge(struct fence_work *work, size_t i, bool reads)
 			       printed[0] ? ": " : "", printed);
 }
 
-/* What it reads; *ret_fd is to be closed once it has its own. All of it fits into a pipe, which is
- * never swapped out as a file in memory may be. */
+/* The agent's standard input; close *ret_fd once the agent is started. All of it fits into a pipe,
+ * which is never swapped out as a file in memory may be. */
 static int fill_input(const struct fence_action *action, const char *body, int *ret_fd)
 {
 	char head[128];

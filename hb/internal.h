@@ -13,7 +13,7 @@
 
 #define WIRE_MAGIC	  0x48466862U /* "HFhb" */
 #define WIRE_MAJOR	  5
-#define WIRE_BEFORE_SITES 4 /* the oldest that is spoken, and as long as nothing is said of sites */
+#define WIRE_BEFORE_SITES 4 /* the oldest major spoken; sent while nothing is said of sites */
 #define WIRE_MINOR	  2
 #define WIRE_MINOR_LEAN	  2 /* since then a part may be lean */
 #define WIRE_HEADER_BYTES 25
@@ -119,13 +119,13 @@ bool wire_is_lean(const uint8_t *body, size_t n);
 
 /* ---- hb/wire_head.c ---- */
 
-/* What the oldest version that is spoken cannot say. */
+/* Whether the head says something that the oldest version that is spoken cannot say. */
 bool wire_says_site(const struct vector_head *head);
 
 /* Head, peers, request and answers from cursor->answer on. */
 void wire_put_head(struct codec *c, const struct vector_head *head, const struct hb_limits *limits,
 		   struct hb_cursor *cursor);
-/* The contents of one section of them. */
+/* Reads one section: head, peers, request or answers. */
 bool wire_get_head(const uint8_t *data, size_t n, unsigned int type, const struct hb_limits *limits,
 		   struct vector_head *ret);
 
@@ -134,7 +134,7 @@ bool wire_get_head(const uint8_t *data, size_t n, unsigned int type, const struc
 /* As many rows as fit; advances the cursor. */
 void wire_put_rows(struct codec *c, const struct vector *v, const struct hb_limits *limits,
 		   struct hb_cursor *cursor);
-/* Of row `i` what this node says itself, and what it has written: others tell the rest. */
+/* A hash of what in row `i` is this node's to tell: its own state, and an intent that it wrote. */
 uint32_t wire_row_hash(enum wire_section type, const struct hb_limits *limits,
 		       const struct vector *v, unsigned int i);
 /* How many rows a section has. */

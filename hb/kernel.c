@@ -57,7 +57,7 @@ static int open_kernel(struct hb_kernel *kernel, const struct hb_kernel_config *
 		r = kernel_load(kernel, left.state_fd, left.addresses_fd, error);
 	if (r >= 0)
 		r = kernel_map_open(kernel, error);
-	if (r >= 0 && left.kept) /* it says who we are, and is in use */
+	if (r >= 0 && left.kept) /* the map says who we are already, and is in use */
 		kernel_map_resume(kernel, config);
 	else if (r >= 0)
 		kernel_map_configure(kernel, config);
@@ -92,8 +92,8 @@ int hb_kernel_new(const struct hb_kernel_config *config, struct hb_kernel **ret,
 	}
 	hb_kernel_free(kernel);
 	if (config->resume_incarnation)
-		return r; /* what is attached hides the addresses until it is called again */
-	/* Without an agent that renews a lease these would only stop what they protect. */
+		return r; /* the programs hide the addresses until the next try */
+	/* Without an agent that renews a lease the programs would only stop what they protect. */
 	if (hb_kernel_detach(ignored) < 0)
 		kernel_error_begin();
 	return r;

@@ -11,7 +11,7 @@
 #include <linux/types.h>
 #include <net/if.h>
 
-/* behind their types */
+/* these need the types included above */
 #include "hb/bpf/writer.h"
 
 /* What marks our filters at tc: one of two handles. Priority 1: before what others have there. */
@@ -80,7 +80,7 @@ struct hb_kernel {
 	char news[8192];
 	struct kernel_state *state; /* the map, shared with the programs */
 	uint64_t number;	    /* of the lease that the present generation is of */
-	bool numbered;		    /* there is one */
+	bool numbered;		    /* `number` is set */
 	unsigned int n_addresses;
 	struct kernel_address address[KERNEL_ADDRESSES_MAX]; /* what hf_addresses holds */
 };
@@ -97,12 +97,12 @@ int kernel_error(char error[HB_ERROR_SIZE], int r, const char *what);
 /* Opens and loads the programs, on the maps of these descriptors (-1: on new ones). */
 _must_check_ int kernel_load(struct hb_kernel *kernel, int state_fd, int addresses_fd,
 			     char error[HB_ERROR_SIZE]);
-/* The one for units, on the same maps. */
+/* Loads the program for units, on the same maps. */
 _must_check_ int kernel_load_unit(struct hb_kernel *kernel, char error[HB_ERROR_SIZE]);
 
 /* ---- hb/kernel_alarm.c ---- */
 
-/* Of an object that was loaded with timers. */
+/* Opens the alarms and the bell, of an object that was loaded with timers. */
 _must_check_ int kernel_alarm_open(struct hb_kernel *kernel);
 
 /* ---- hb/kernel_netlink.c ---- */
@@ -142,8 +142,8 @@ struct kernel_hook {
 /* What is at a hook. */
 struct kernel_seat {
 	bool tcx;
-	unsigned int before;	   /* programs of others that run before ours */
-	__u32 id, handle;	   /* ours; without one id 0 and, at tc, a handle to take */
+	unsigned int before; /* programs of others that run before ours */
+	__u32 id, handle;    /* of our program; if there is none, id 0 and, at tc, a free handle */
 	__u32 spare, spare_handle; /* another one of ours, which is not needed */
 };
 
@@ -151,8 +151,8 @@ struct kernel_seat {
 struct kernel_programs {
 	__u32 id;
 	int fd;
-	int twin_fd;	/* another one for the same way, which keeps the place in a change */
-	bool may_raise; /* if others have put theirs before it */
+	int twin_fd;	/* a second program for the same way, which keeps the place in a change */
+	bool may_raise; /* ours may be put first again, if others have put theirs before it */
 };
 
 struct kernel_hook kernel_hook_of(const struct kernel_link *link, bool egress);
@@ -183,13 +183,13 @@ _must_check_ int kernel_hook_detach(const struct kernel_hook *hook, void *unused
 _must_check_ int kernel_tcx_look(const struct kernel_hook *hook, __u32 known,
 				 struct kernel_seat *ret);
 _must_check_ int kernel_tc_look(const struct kernel_hook *hook, struct kernel_seat *ret);
-/* First of all, or in place of ours that is there. */
+/* Attaches before all others, or in the place of our program that is there. */
 _must_check_ int kernel_tcx_attach(const struct kernel_hook *hook, const struct kernel_seat *seat,
 				   int program_fd);
 /* -ENOTUNIQ: there is no hook of its own for what goes out. */
 _must_check_ int kernel_tc_attach(const struct kernel_hook *hook, const struct kernel_seat *seat,
 				  int program_fd);
-/* First of all instead of where ours is; at no time is none of ours there. */
+/* Moves our program before all others; at no time is none of ours there. */
 _must_check_ int kernel_tcx_raise(const struct kernel_hook *hook, const struct kernel_seat *seat,
 				  int program_fd, int twin_fd);
 _must_check_ int kernel_tc_raise(const struct kernel_hook *hook, const struct kernel_seat *seat,

@@ -78,7 +78,7 @@ static bool serve(struct hb_kernel *kernel, const struct kernel_link *link,
 
 /* ---- walks ---- */
 
-/* What was noted of it; `place`: where it mostly is. NULL: it is new. */
+/* What the last walk noted of `link`; `place`: where to look first. NULL: it is new. */
 static const struct kernel_interface *find(const struct kernel_interfaces *was, unsigned int place,
 					   const struct kernel_link *link)
 {
@@ -173,7 +173,7 @@ int hb_kernel_look(struct hb_kernel *kernel, char error[HB_ERROR_SIZE])
 	return r;
 }
 
-/* ---- what came of them ---- */
+/* ---- what the walks found ---- */
 
 unsigned int hb_kernel_interfaces(const struct hb_kernel *kernel)
 {

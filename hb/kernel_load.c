@@ -45,8 +45,8 @@ static int reuse(struct bpf_object *object, const char *name, int fd)
 	return fd < 0 ? 0 : bpf_map__reuse_fd(map, fd);
 }
 
-/* That of units, or the others: to check it takes the kernel a sixth of the time of all, which each
- * start of an agent would wait for. */
+/* Load the program for units alone, or all others: to check the former takes the kernel a sixth of
+ * the time of all, which each start of an agent would wait for. */
 static void choose(struct bpf_object *object, bool unit)
 {
 	struct bpf_program *program = NULL;

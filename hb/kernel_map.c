@@ -119,7 +119,7 @@ void hb_kernel_set_keys(struct hb_kernel *kernel, const struct hb_keys *keys)
 	struct hb_probe_keys derived;
 
 	hb_probe_keys_derive(keys, &derived);
-	/* The second first: a key that becomes the second is never missing. */
+	/* The second slot first: a key that becomes the second is never missing. */
 	for (uint8_t i = HB_KEYS_MAX; i-- > 0;)
 		set_key(&kernel->state->key[i], &derived, i);
 	explicit_bzero(&derived, sizeof derived);
@@ -149,7 +149,7 @@ void hb_kernel_lease(struct hb_kernel *kernel, uint64_t number, ha_time until, u
 	struct kernel_state *s = kernel->state;
 	__u64 generation = lease_generation(LEASE_READ(s->word));
 
-	/* One that has never begun in this process is none that grants were given to. */
+	/* A lease that this process has not seen begin gets a new generation, without grants. */
 	if (!kernel->numbered || number != kernel->number)
 		generation++;
 	kernel->number = number;
@@ -186,7 +186,7 @@ void hb_kernel_read(const struct hb_kernel *kernel, ha_time now, struct hb_kerne
 		ret->until[n] = (ha_time){lease_granted_until(s, n)};
 	if (!lease_refused(s, generation))
 		return;
-	LEASE_BARRIER(); /* the program wrote these before */
+	LEASE_BARRIER(); /* the BPF program wrote the next two fields before the refusal */
 	ret->refused_epoch = LEASE_READ(s->refused_epoch);
 	ret->refused_by = (uint8_t)LEASE_READ(s->refused_by);
 	/* Where stores of another CPU come in any order: no refusal is by an older epoch. */

@@ -12,7 +12,7 @@
 
 #define REPLY_BYTES 32768
 #define NEWS_MAX    64 /* messages read at once; the rest waits */
-#define DUMP_TRIES  3  /* of one that was interrupted by changes */
+#define DUMP_TRIES  3  /* of a dump that was interrupted by changes */
 
 /* ---- dumps ---- */
 
@@ -56,7 +56,7 @@ int kernel_dump(const struct nlmsghdr *request, kernel_message_f *f, void *arg)
 
 /* ---- interfaces ---- */
 
-/* Of an ifb, packets go back to where others have taken them from. */
+/* A port; or an ifb, whose packets go back to the interface that they were taken from. */
 static bool is_passage(const struct rtattr *info)
 {
 	unsigned int left = (unsigned int)RTA_PAYLOAD(info);

@@ -93,7 +93,7 @@ __u32 kernel_state_of(__u32 program)
 	return r < 0 || !maps.usable ? 0 : maps.state_id;
 }
 
-/* Rule K16: the first of several sets only, since the others are not gone on with. */
+/* Rule K16: only in the first of several sets of maps, since the others are not gone on with. */
 static bool may_keep(const struct search *search, const struct kernel_state *s)
 {
 	return search->keep && search->taken_id == 0 && s->incarnation == search->keep &&
@@ -213,7 +213,7 @@ static int forget_hook(const struct kernel_hook *hook, void *, char error[HB_ERR
 	r = id < 0 ? id : find_maps((__u32)id, &maps);
 	if (r >= 0 && maps.usable)
 		end_lease(maps.state_fd);
-	/* Hints of them may stay: they only cost a look. */
+	/* The hints of the addresses may stay: they only cost a look. */
 	for (unsigned int i = 0; r >= 0 && i < KERNEL_ADDRESSES_MAX && maps.addresses_fd >= 0;
 	     i++) {
 		if (bpf_map_get_next_key(maps.addresses_fd, NULL, key) < 0)

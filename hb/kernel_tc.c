@@ -121,7 +121,7 @@ int kernel_tc_look(const struct kernel_hook *hook, struct kernel_seat *ret)
 
 	if (r < 0 || ret->id)
 		return r;
-	ret->before = 0; /* of what is not there */
+	ret->before = 0; /* nothing runs before a filter that is not there */
 	while (ret->handle < KERNEL_TC_HANDLES && search.taken[ret->handle])
 		ret->handle++;
 	if (ret->handle == KERNEL_TC_HANDLES)

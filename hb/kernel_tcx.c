@@ -14,7 +14,7 @@
 #define TCX_INGRESS 46 /* enum bpf_attach_type */
 #define TCX_EGRESS  47
 #define TCX_REPLACE (1U << 2) /* BPF_F_... */
-#define TCX_BEFORE  (1U << 3) /* nothing in particular: all others */
+#define TCX_BEFORE  (1U << 3) /* with no program named: before all others */
 #define TCX_MAX	    64	      /* programs at a hook */
 
 /* These two as in union bpf_attr of Linux 6.6. */
@@ -49,7 +49,7 @@ static int call(int command, void *attr, size_t size)
 	return syscall(SYS_bpf, command, attr, size) < 0 ? -errno : 0;
 }
 
-/* 1: it is; 0: it is not, or has just gone; -errno: we may not look at it. */
+/* 1: the program is ours; 0: it is not, or has just gone; -errno: we may not look at it. */
 static int is_ours(__u32 id)
 {
 	struct bpf_prog_info info = {};

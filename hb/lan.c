@@ -9,7 +9,7 @@
 
 /* A peer that was silent for so many timeouts has no say in which key we sign with. */
 #define KEY_TOLD_TIMEOUTS 4
-#define KEY_TOLD_LULL_US  USEC_PER_SEC /* more, if it has offered a lull */
+#define KEY_TOLD_LULL_US  USEC_PER_SEC /* so much longer if the peer has offered a lull */
 
 /* Datagrams that can wait to be handed out, beside one `last` and one `unverified` a peer. */
 static size_t slot_count(const struct hb_limits *limits)
@@ -147,7 +147,7 @@ void hb_lan_set_objects(struct hb_lan *lan, const struct hb_limits *limits)
 	lan->limits.n_monitors = limits->n_monitors;
 	lan->limits.n_volumes = limits->n_volumes;
 	lan->limits.objects_hash = limits->objects_hash;
-	lan->teller = (struct hb_teller){}; /* it counts objects */
+	lan->teller = (struct hb_teller){}; /* it knows rows by the former indexes */
 }
 
 void hb_lan_set_timing(struct hb_lan *lan, uint64_t timeout_us, uint32_t late_percent)

@@ -43,7 +43,7 @@ struct lan_path {
 	socklen_t address_bytes; /* 0: the peer has no such link */
 	struct link_window window;
 	ha_time arrived; /* the newest beat by this link */
-	bool lull;	 /* it offered one: the next one need not come soon (K20) */
+	bool lull;	 /* that beat offered a lull: the next need not come soon (K20) */
 	struct rtt rtt;
 	struct hb_link_stats stats;
 	/* The kernel path: stamps of the newest probe sent, and of the newest one answered. */
@@ -80,8 +80,8 @@ struct lan_peer {
 
 	uint8_t minor;	       /* the version that it speaks; 0: not heard yet */
 	bool knows_newest_key; /* it accepts our first key */
-	bool lull;	       /* its newest vector offers one */
-	ha_time key_told;      /* when it last told; zero: never */
+	bool lull;	       /* its newest vector offers a lull */
+	ha_time key_told;      /* when it last told which keys it knows; zero: never */
 
 	struct lan_path path[LINKS_MAX];
 };
@@ -114,7 +114,7 @@ struct hb_lan {
 	struct hb_keys keys;
 	struct hb_probe_keys probe_keys; /* of `keys` */
 	uint64_t refused[HB_REFUSAL_COUNT_];
-	ha_time stranger_from; /* when the next one is looked at */
+	ha_time stranger_from; /* when the next datagram of a stranger is looked at */
 	int icmp_fd[2];	       /* of IPv4 and IPv6; -1: not open */
 	struct lan_link link[LINKS_MAX];
 
@@ -169,9 +169,9 @@ void lan_look_closed(struct hb_lan *lan, ha_time now);
 /* A host of which the kernel says that it takes nothing on this port. */
 struct lan_closed {
 	uint16_t port;
-	bool firewall; /* for that forbids it; else since nobody listens */
+	bool firewall; /* a firewall forbids it; else nobody listens */
 };
-/* Whether that is what `from` says; `data` is as a raw socket gives it. Pure. */
+/* Whether `from` says so of itself by ICMP; `data` is as a raw socket gives it. Pure. */
 bool lan_parse_closed(const uint8_t *data, size_t n, const union lan_address *from,
 		      struct lan_closed *ret);
 

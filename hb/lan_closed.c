@@ -55,7 +55,7 @@ bool lan_parse_closed(const uint8_t *data, size_t n, const union lan_address *fr
 	struct ip ip;
 
 	if (!v6)
-		get_ip(&c, v6, &ip); /* a raw socket of IPv4 hands it over */
+		get_ip(&c, v6, &ip); /* a raw socket of IPv4 hands over the IP header */
 	type = codec_get_u8(&c);
 	code = codec_get_u8(&c);
 	(void)codec_take(&c, 6);

@@ -205,7 +205,7 @@ static void take_news(struct hb_lan *lan, struct lan_peer *peer, const struct la
 		keep_fresh(lan, peer, a);
 }
 
-/* A recording; or it has an old state, and does not hear anybody who could tell it so (P6). */
+/* A recording; or the peer has an old state, and hears nobody who could tell it so (P6). */
 static void refuse_old(struct hb_lan *lan, struct lan_peer *peer, const struct lan_arrival *a)
 {
 	lan->refused[HB_REFUSED_REPLAY]++;
@@ -541,7 +541,8 @@ static const struct lan_slot *next_slot(struct hb_lan *lan, ha_time now, struct 
 	return lan->handed;
 }
 
-/* What a lean part left out is that of part 0, which went before. False: of another one. */
+/* What a lean part left out is that of part 0, which went before. False: the part 0 that went
+ * before is of another vector. */
 static bool fill_in(const struct hb_lan *lan, struct lan_peer *peer, struct hb_decoded *d)
 {
 	struct vector *v = &d->vector;

@@ -6,7 +6,7 @@
 
 #include <linux/types.h>
 
-/* behind their types */
+/* these need the types included above */
 #include "hb/bpf/layout.h"
 #include "hb/bpf/siphash.h"
 

@@ -44,7 +44,7 @@ bool wire_is_lean(const uint8_t *body, size_t n)
 	return codec_get_u8(&c) == SECTION_PEERS && codec_get_u16(&c) == PEERS_FIXED_BYTES;
 }
 
-/* Indexes of other objects mean something else (rule C3). */
+/* Sections with indexes, which mean other things if the sender has other objects (rule C3). */
 static bool is_of_objects(unsigned int type)
 {
 	return type == SECTION_REQUEST || type == SECTION_GROUPS || type == SECTION_RESOURCES ||

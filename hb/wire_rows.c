@@ -281,7 +281,7 @@ static const struct version *version_of(enum wire_section type, const struct vec
 uint32_t wire_row_hash(enum wire_section type, const struct hb_limits *limits,
 		       const struct vector *v, unsigned int i)
 {
-	/* where the intent comes first, so many bytes of the node's own stand behind it */
+	/* in rows that begin with the intent: how many bytes of the node's own state follow it */
 	static const size_t own[SECTION_END_] = {[SECTION_GROUPS] = 11, [SECTION_VOLUMES] = 22};
 	const struct version *version = version_of(type, v, i);
 	const struct view *view = &v->head.installed;

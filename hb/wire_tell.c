@@ -41,7 +41,7 @@ static void note_changes(struct hb_teller *t, const struct vector *v,
 		hash64_mix(hash64_mix(h->intent_digest, h->actual_digest), h->installed.epoch);
 
 	for (unsigned int type = SECTION_GROUPS; type < SECTION_END_; type++)
-		/* no digest has these; they are few */
+		/* no digest covers the fence rows; they are few */
 		if (type == SECTION_FENCES || digest != t->digest || !t->begun)
 			note_section(t, type, v, limits);
 	t->digest = digest;
@@ -98,7 +98,7 @@ struct hb_cursor *hb_tell_next(struct hb_teller *t, node_mask *ret_to)
 
 	while (t->stage < STAGE_END_ && (!t->to[t->stage] || is_over(t))) {
 		if (t->stage == STAGE_WHOLE)
-			t->part = 0; /* others begin to count here */
+			t->part = 0; /* the other receivers count parts from here */
 		t->stage++;
 		t->n = 0;
 	}

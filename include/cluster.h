@@ -72,7 +72,7 @@ enum intent_cause {
 	CAUSE_MONITOR,	/* a monitor found it broken on its owner */
 	CAUSE_FAILBACK, /* a better node of its list is fit again */
 	CAUSE_RESTART,	/* stopped and started in place, by the recovery of a monitor */
-	CAUSE_GATE,	/* a monitor says that it is not to be there (rule M8) */
+	CAUSE_GATE,	/* a monitor forbids the group on that node (rule M8) */
 	CAUSE_TOGETHER, /* groups that share their node go or stop with each other (rule G21) */
 	CAUSE_LINK,	/* clients do not reach it there (rule G16) */
 	CAUSE_SITE,	/* another site is active (docs/sites.md) */
@@ -88,12 +88,12 @@ struct group_intent {
 	struct version version;
 	struct request_id request; /* the admin command that last changed it, if any */
 	uint8_t wanted;		   /* enum wanted */
-	bool paused;		   /* but not before a change of the configuration is over (C7) */
-	uint8_t owner;		   /* may start and hold it; NODE_NONE: nobody may */
-	uint8_t target;		   /* where the next owner should be; NODE_NONE: by policy */
-	uint8_t cause;		   /* enum intent_cause */
-	uint8_t attempt;	   /* grows by each start or move command; clears failure marks */
-	uint8_t failovers;	   /* by failures, since the attempt or the last quiet time (G10) */
+	bool paused;	   /* wanted, but down until a change of the configuration is over (C7) */
+	uint8_t owner;	   /* may start and hold it; NODE_NONE: nobody may */
+	uint8_t target;	   /* where the next owner should be; NODE_NONE: by policy */
+	uint8_t cause;	   /* enum intent_cause */
+	uint8_t attempt;   /* grows by each start or move command; clears failure marks */
+	uint8_t failovers; /* by failures, since the attempt or the last quiet time (G10) */
 	/* bit i: resource i of the group is to be stopped although the group runs (rule G12) */
 	uint8_t stopped[RESOURCES_MAX / 8];
 };
@@ -107,7 +107,7 @@ enum cluster_mode {
 /* What this cluster is beside another one, its site (docs/sites.md). */
 enum site_role {
 	SITE_PASSIVE,
-	SITE_TAKES,  /* is to be active, without being given it */
+	SITE_TAKES,  /* is to become active, without a handover by the other site */
 	SITE_ACTIVE, /* runs the groups that only one of the sites is to run */
 	SITE_LEAVES, /* stops them, and then the other site is active */
 	SITE_ROLE_COUNT_
@@ -123,8 +123,8 @@ struct cluster_intent {
 	uint64_t config_generation; /* of the newest applied configuration; 0: never (rule C1) */
 	uint64_t config_hash;	    /* of it */
 	bool regroups; /* its nodes or votes are others, and not all voters have it yet (rule J4) */
-	bool fences;   /* so is its takeover: until all have it, who is absent must be off (J9) */
-	uint8_t site;  /* enum site_role, */
+	bool fences; /* `takeover` changes too: until all have it, who is absent must be off (J9) */
+	uint8_t site;	    /* enum site_role, */
 	uint32_t site_term; /* and which switch between the sites made it so; 0: none */
 };
 
@@ -172,7 +172,7 @@ enum copy_state {
 	COPY_WHOLE,
 	COPY_OLD,     /* it was told that another one went on without it */
 	COPY_PARTIAL, /* half written, by a resync that is not over */
-	COPY_FAILED,  /* its disk */
+	COPY_FAILED,  /* its disk has failed */
 	COPY_SPLIT,   /* written without the others, as they were without it (U13) */
 	COPY_STATE_COUNT_
 };
@@ -180,8 +180,8 @@ enum copy_state {
 /* Whether a node may lack the newest row of a volume (docs/volumes.md, rule U11). */
 enum volume_doubt {
 	DOUBT_NONE,
-	DOUBT_HERE, /* it may have forgotten it: its state was lost, or never had one */
-	DOUBT_VIEW, /* it is the coordinator, and nobody in its view is known to know */
+	DOUBT_HERE, /* it may have forgotten the row: its state was lost, or it never had one */
+	DOUBT_VIEW, /* it is the coordinator, and no member is known to have that row */
 	DOUBT_COUNT_
 };
 
@@ -189,8 +189,8 @@ enum volume_doubt {
 struct volume_actual {
 	uint64_t word;	 /* grows with each change of `with`, also over restarts */
 	uint64_t lost_s; /* calendar: when one was last missing in `with`; 0: never */
-	node_mask with;	 /* by who has the volume: the copies that have every write; 0: it says
-			  * nothing */
+	/* the copies that have every write, said by the node that has the volume; 0: not said */
+	node_mask with;
 	uint8_t copy;	 /* enum copy_state: its own */
 	uint8_t percent; /* done of a resync of its own copy */
 	uint8_t doubt;	 /* enum volume_doubt */
@@ -248,9 +248,9 @@ enum found_state {
 	FOUND_NOTHING,
 	FOUND_LOOKING,
 	FOUND_RUNNING,
-	FOUND_IN_USE, /* not as the group would have it, so nobody but a person can end it (G30) */
+	FOUND_IN_USE, /* used by others, not as the group would: only a person can end it (G30) */
 	FOUND_COUNT_,
-	FOUND_STANDBY = FOUND_COUNT_ /* told to the core, not by it: it is up (rule G47) */
+	FOUND_STANDBY = FOUND_COUNT_ /* only told to the core: the instance is up (rule G47) */
 };
 
 /* What is, one row a group; written only by the node itself. */
@@ -350,14 +350,14 @@ struct request {
 	uint16_t object; /* index of the resource, monitor or volume, of their requests */
 	union {
 		uint16_t ratio; /* of RATIO_SET */
-		/* of NODE_STOP, SHUTDOWN and REBOOT: 1: also if that ends others */
+		/* of NODE_STOP, SHUTDOWN and REBOOT: 1: even if others lose their quorum */
 		uint16_t force;
 	};
 	/* of other kinds: core_newest() as the sender saw it, or 0; of NODE_STOP and START also
 	 * VALUE_PERMIT (rule O6) */
 	uint64_t value;
 };
-#define VALUE_PERMIT UINT64_MAX /* is no order: who does not know it answers BUSY */
+#define VALUE_PERMIT UINT64_MAX /* never an order's number: older agents answer BUSY */
 
 enum answer_code {
 	ANSWER_NONE,
@@ -406,8 +406,8 @@ struct vector_head {
 	node_mask wanted;      /* the clique it would like as a view (rule V1) */
 	node_mask quarantined; /* peers it keeps out of views */
 	node_mask released;    /* peers that told it that they hold nothing (rule Q5) */
-	/* so many epochs before `accepted` it last accepted a view with somebody whom that leaves
-	 * out; it saturates: or earlier (rule Q5) */
+	/* how many epochs before `accepted` it last accepted a view with a node that `accepted`
+	 * leaves out; when it saturates: that many or more (rule Q5) */
 	uint16_t left_out;
 	uint64_t lease_us;	/* of the grants in `peer` */
 	uint64_t lease_epoch;	/* its own valid lease dates from this view; 0: holds nothing */

@@ -53,7 +53,7 @@ struct resource_config {
 	unsigned int line; /* where it stands in the file */
 	char comment[128];
 	const struct resource_type *type;
-	uint8_t volume; /* that it is; UINT8_MAX: it is none */
+	uint8_t volume; /* index of the volume that the resource is; UINT8_MAX: it is none */
 	void *own;	/* what only its type knows, by that type's keys */
 	/* Within `own`: it is a floating IP; NULL: it is none. */
 	const struct net_fip_config *fip;
@@ -103,8 +103,8 @@ struct monitor_config {
 	uint8_t retries;	 /* failed checks in a row before it is an error: retries + 1 */
 	uint8_t rise;		 /* good checks in a row that end an error */
 	bool retry_on_timeout;	 /* else a check that timed out is an error at once */
-	bool recover_on_timeout; /* else it is only said */
-	uint8_t timing;		 /* 0: it checks always; 1: while what follows is online */
+	bool recover_on_timeout; /* else a timeout is only reported */
+	uint8_t timing; /* 0: it checks always; 1: while its active group or resource is online */
 	char **before_restart, **before_failover, **before_final; /* programs; NULL: none */
 	uint16_t resource;					  /* fip: which; UINT16_MAX else */
 	bool check_link;					  /* fip */
@@ -262,15 +262,15 @@ struct pair_config {
 	uint32_t remote_id;
 	uint8_t mode; /* enum pair_mode */
 	bool wait_when_cut;
-	uint64_t changes; /* of these two, at either site: the newest ones count */
+	uint64_t changes; /* counts changes of the two above, at either site: the newest win */
 	bool paused;
-	uint64_t term; /* that says who is the source: */
-	bool source;   /* we are */
+	uint64_t term; /* number of the term that says which site is the source */
+	bool source;   /* this site is the source */
 	bool over;     /* the other site's data may be thrown away for ours, or ours for theirs */
 	bool taken;    /* without the other site, which may not know it yet (rule Y7) */
 	bool resigns;  /* of a split: the other site's data are kept */
 	char *refresh; /* SnapshotsOnly: is copied for the snapshot of this name; NULL: not now */
-	char *kept;    /* the newest one that the other site has for it */
+	char *kept;    /* the newest such snapshot that the other site has */
 	uint64_t until_s; /* it is to change to the other site by then (rule Y6); 0: it is not */
 	bool accept_loss; /* even if the site that has it is lost before it gives it away (Y7) */
 	uint64_t since_s;
@@ -445,7 +445,8 @@ bool config_group_needs_kernel(const struct config *config, uint16_t group);
 uint16_t config_monitor_group(const struct config *config, const struct monitor_config *monitor);
 /* Rule X13. Bit by level of a node: it cuts off storage alone, so that its leases count as well. */
 uint8_t config_storage_levels(const struct config *config, uint8_t node);
-/* A takeover may rely on the end of a lease; and then leaves time for a watchdog (W3, K18). */
+/* Whether a takeover may rely on the end of a lease; whether it then also leaves time for a
+ * watchdog (W3, K18). */
 bool config_relies_on_leases(const struct config *config);
 bool config_waits_for_watchdogs(const struct config *config);
 /* Rule X8: exactly half of the votes goes on when the other half is fenced. */
@@ -489,7 +490,7 @@ void config_times(const struct config *config, struct config_times *ret);
 /* The longest time that the start of a group may take: limits and retries along its longest chain
  * of dependencies. *ret_programs: whether programs are part of it. */
 uint64_t config_group_start_limit(const struct config *config, uint16_t group, bool *ret_programs);
-/* All of it for people. Allocated, NULL on -ENOMEM. */
+/* The whole time budget for people. Allocated, NULL on -ENOMEM. */
 char *config_budget(const struct config *config);
 
 /* ---- two sites, one active (docs/sites.md) ---- */
@@ -525,9 +526,9 @@ bool config_group_is_own(const struct group_config *group);
  * keeps its comments.
  */
 
-/* That part as it stands in the file. Allocated, NULL on -ENOMEM. */
+/* The agents' part as it stands in the file. Allocated, NULL on -ENOMEM. */
 char *config_print_managed(const struct config *config);
-/* `text` with that part of `from`, if that has one, in the place of its own. Likewise. */
+/* `text` with the agents' part of `from`, if any, in the place of its own. Allocated too. */
 char *config_join(const char *text, const char *from);
 /* All that people write: as config_print(), without what follows from volumes. Likewise. */
 char *config_print_file(const struct config *config);
@@ -561,12 +562,13 @@ struct event_names names_of(const struct config *config);
 
 /* ---- nodes in the text of a file; all else stays as it is ---- */
 
-/* With another entry behind all nodes, or in the place of the one that `name` has. Allocated; NULL:
- * there are none in it, or no memory. */
+/* `text` with `entry` behind all nodes, or in the place of the entry that `name` has. Allocated;
+ * NULL: the text has no nodes, or no memory. */
 char *config_add_node(const char *text, const char *name, const char *entry);
-/* With no more than the name and the number of that node. Likewise; NULL: it is not found. */
+/* With the entry of that node cut down to its name and `removed`, so that it keeps its number.
+ * Allocated; NULL: it is not found, or no memory. */
 char *config_remove_node(const char *text, const char *name);
-/* With `entry` behind its other groups. The caller's; NULL: no memory. */
+/* `text` with `entry` behind its other groups. The caller's; NULL: no memory. */
 char *config_add_group(const char *text, const char *entry);
 
 /* ---- printing, in the file's own syntax ---- */
@@ -612,8 +614,8 @@ enum config_fate config_fate(const struct config *from, const struct config *to,
 void config_affected(const struct config *from, const struct config *to,
 		     uint8_t ret[GROUPS_MAX / 8]);
 /* Why `to` cannot take the place of `from` in a process that runs, a line each. "" if it can.
- * `regroups`: in one that goes on where it was, which can take other nodes, votes and links, too
- * (docs/protocol.md, J1). NULL on -ENOMEM. */
+ * `regroups`: in a process that goes on where the former one was, and so can take other nodes,
+ * votes and links, too (docs/protocol.md, J1). NULL on -ENOMEM. */
 char *config_restart_reasons(const struct config *from, const struct config *to, bool regroups);
 /* Each node's own business (the hash leaves it out) becomes that of `own`. 1: some of it was
  * otherwise, 0: none, -ENOMEM. */

@@ -72,7 +72,7 @@ struct config_key {
 	/* ... and of what belongs to it there: the number of a list's elements, the parameters of
 	 * secrets, the account that runs a program (0: root). */
 	size_t beside;
-	bool own;   /* that struct is resource_config.own */
+	bool own;   /* the field is in resource_config.own */
 	bool local; /* each node's own business: may differ, and is kept by each */
 	bool live; /* how a resource is looked after, not what it is: it may change while it runs */
 	bool fixed; /* a process that runs cannot take another value */
@@ -137,7 +137,7 @@ union config_address {
 _must_check_ int config_address_parse(const char *text, union config_address *ret,
 				      const char **ret_useless);
 
-/* Of types that have `words`, by the place of each there. */
+/* For types that have `words`: the field holds the index of the word. */
 _must_check_ int config_parse_word(const struct config_slot *slot, const char *text,
 				   struct config_why *why);
 void config_print_word(struct config_slot *slot);

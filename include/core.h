@@ -40,7 +40,7 @@ enum core_event_type {
 	CORE_EVENT_VOLUME,	 /* what this node's DRBD says of a volume has changed */
 	CORE_EVENT_SITE_WORD,	 /* what the other site says of itself */
 	CORE_EVENT_SITE_RECORD,	 /* answer to CORE_ACTION_SITE */
-	CORE_EVENT_STAY_STOPPED, /* first of all: as the killed agent before was (O4) */
+	CORE_EVENT_STAY_STOPPED, /* first of all: stay stopped, as the killed agent was (O4) */
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -62,7 +62,7 @@ enum asked_result {
 
 /*
  * What this node's DRBD says of a volume: all of it, each time that something has changed. Masks
- * are of nodes. The first one comes when the state is known.
+ * are of nodes. The first report comes when the state is known.
  */
 struct copy_report {
 	uint8_t volume;
@@ -71,22 +71,22 @@ struct copy_report {
 	bool frozen;	 /* writes wait */
 	bool ahead;	 /* by its numbers it was written without another copy (rule U8) */
 	bool serves;	 /* of one that is paired: programs of this site may use it (rule Y5) */
-	uint32_t change; /* another one unless only `leave` has changed */
+	uint32_t change; /* a new number with each report, unless only `leave` has changed */
 	uint32_t leave;	 /* newest copy_leave that has been carried out; 0: none */
 	node_mask connected;
-	node_mask in_sync;  /* of them: they have everything that this copy has */
-	node_mask promoted; /* this node, and those of whom it is heard */
+	node_mask in_sync;  /* those of `connected` that have everything that this copy has */
+	node_mask promoted; /* where it is promoted: here, and as far as DRBD hears of others */
 	uint64_t wall_s;    /* calendar, for people */
 };
 
 /*
- * What DRBD may do with a volume, until the next one about it (rules U4, U8, U16). The first one
- * comes after the first report: until then it connects to nobody. Each is carried out even if
- * nothing is to be done for it, and reported, unless a newer one has come.
+ * What DRBD may do with a volume, until the next leave about it (rules U4, U8, U16). The first
+ * leave comes after the first report: until then DRBD connects to nobody. Each is carried out even
+ * if nothing is to be done for it, and reported, unless a newer one has come.
  */
 struct copy_leave {
 	uint8_t volume;
-	/* writes need not wait for others; void if there is something newer than `change` */
+	/* writes need not wait for others; void if there is a newer report than `change` */
 	bool go_on;
 	bool leaves; /* others are cut off in good order, since this node leaves; else by force */
 	bool fresh;  /* nobody remembers that it was ever used: two copies without data are good */
@@ -157,7 +157,7 @@ struct core_event {
 		struct {
 			uint16_t group;
 			uint8_t obstacle;      /* enum group_obstacle */
-			uint64_t unreached_us; /* clients have not reached it here, or had not; 0 */
+			uint64_t unreached_us; /* how long clients could not reach it here, or 0 */
 			const char *text;      /* what it is, or NULL */
 		} obstacle;
 		struct {
@@ -246,7 +246,7 @@ struct core_action {
 	union {
 		struct {
 			node_mask whole; /* lack rows: they get all of them */
-			bool beat;	 /* rather than between two, for a change */
+			bool beat;	 /* a regular beat, not a sending in between for a change */
 		} send;
 		struct {
 			uint32_t operation;
@@ -255,8 +255,8 @@ struct core_action {
 			bool proven;   /* start: a takeover proof shows that nobody else has it, so
 					  a duplicate check need not delay it */
 			bool urgent;   /* stop: the lease is lost, others may start it soon */
-			/* start of a volume: without the other copies, which the row says; though
-			 * it is not whole, since a command says so (rules U6, U12) */
+			/* start of a volume. `alone`: without the other copies, as the row says;
+			 * `force`: though the copy is not whole, by command (rules U6, U12) */
 			bool alone, force;
 		} resource;
 		struct {
@@ -427,7 +427,7 @@ struct core_self_info {
 	ha_time lease_until;
 	ha_time held_until; /* all that runs here may run so long; ZERO: no more */
 	bool lease_valid, quorate, warm, store_failed;
-	bool told_off; /* an order or a final action has stopped its service, or does; no power */
+	bool told_off; /* an order or final action stops or stopped its service, not its power */
 	node_mask wanted;
 	uint32_t votes_total, votes_view; /* all configured; of the installed members */
 	bool holds_nothing;		  /* every group here is OFFLINE */
@@ -443,7 +443,7 @@ void core_self_info(const struct core *core, ha_time now, struct core_self_info 
 struct core_disk_info {
 	uint8_t state;	       /* enum disk_state */
 	bool held;	       /* this node has the hold (rule B5), */
-	node_mask against;     /* against these nodes */
+	node_mask against;     /* the nodes against which it holds */
 	uint64_t hold_left_us; /* so long, if it is not renewed */
 	uint64_t answered_us;  /* since the last round that succeeded; UINT64_MAX: none */
 	uint64_t round_us;     /* how long the last one took */
@@ -508,7 +508,7 @@ enum group_block {
 	GROUP_BLOCK_EXCLUDED,	 /* no node that an exclusion rule leaves (rule G11) */
 	GROUP_BLOCK_UNFIT,	 /* a critical monitor or a gate fails wherever it could go */
 	GROUP_BLOCK_WAIT,	 /* for another group */
-	GROUP_BLOCK_WAIT_FAILED, /* that did not come in time */
+	GROUP_BLOCK_WAIT_FAILED, /* the other group did not come in time */
 	GROUP_BLOCK_STALLED,	 /* for a member whose agent does not run (K11) */
 	GROUP_BLOCK_MISSING,	 /* something that it needs, on every node that is left (G16) */
 	GROUP_BLOCK_ANSWERED,	 /* somebody answers for a floating IP of it (A5) */
@@ -595,7 +595,7 @@ struct core_volume_info {
 	bool fresh;	    /* it has never been given to anybody: there are no data to lose */
 	bool frozen;	    /* on this node: writes wait */
 	bool away;	    /* another site has it in use, or may (rule Y5) */
-	bool quiet;	    /* and so nothing of its group runs on this node any more but volumes */
+	bool quiet;	    /* `away`, and of its group only volumes still run on this node */
 	struct volume_actual on[NODES_MAX]; /* of members and self; else zeros */
 };
 void core_volume_info(const struct core *core, uint8_t volume, struct core_volume_info *ret);

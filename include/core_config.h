@@ -101,13 +101,13 @@ enum gate { GATE_NONE, GATE_REQUIRED, GATE_PREFER };
 struct core_monitor_config {
 	char name[NAME_SIZE];
 	node_mask nodes;	  /* where it checks */
-	uint16_t active_group;	  /* checks only while this group is online here; UINT16_MAX: */
-	uint16_t active_resource; /* only while this resource is; both UINT16_MAX: always */
+	uint16_t active_group;	  /* checks only while this group is online here; or UINT16_MAX */
+	uint16_t active_resource; /* or while this resource is; both UINT16_MAX: always */
 	uint8_t recovery;	  /* enum recovery_target */
 	uint16_t target;	  /* index of the resource or group */
 	uint8_t restarts;	  /* of the target in place */
-	uint8_t failovers;	  /* then of its group; FAILOVERS_NODES */
-	uint8_t final;		  /* enum final_action, then */
+	uint8_t failovers;	  /* of its group, after the restarts; may be FAILOVERS_NODES */
+	uint8_t final;		  /* enum final_action, after the failovers */
 	bool final_alone;
 	bool critical;	 /* a node on which it fails is given no group (rule G5) */
 	uint8_t gate;	 /* enum gate: what it means for `gated` where it fails */
@@ -160,12 +160,12 @@ struct core_config {
 	bool arbiter;	   /* two nodes, and an address that shows which one is cut off (A1) */
 	uint64_t disk_timeout_us; /* how long a hold on the quorum disk lasts (B5); 0: no disk */
 	/* two sites, one active (docs/sites.md) */
-	bool site;		   /* there is another one */
+	bool site;		   /* there is another site */
 	bool site_odd;		   /* the switches that this one makes have odd numbers */
 	uint64_t site_lease_us;	   /* of the record in etcd; 0: there is none */
-	uint64_t site_margin_us;   /* for what stops when it is over */
+	uint64_t site_margin_us;   /* time for groups to stop when the site's lease is over */
 	uint64_t site_failover_us; /* a site that is lost for so long can be replaced */
-	uint64_t site_wait_us;	   /* for the other one, after a start of the whole cluster */
+	uint64_t site_wait_us;	   /* for the other site, after a start of the whole cluster */
 	uint64_t config_hash;
 	uint64_t safety_hash;
 	uint64_t objects_hash;

@@ -117,8 +117,8 @@ const char *ctl_call_origin(const struct ctl_call *call);
 /* Another process replies to this call (docs/manager.md): to this connection of the client, which
  * stays ours and does not block. */
 int ctl_call_socket(const struct ctl_call *call);
-/* That process has replied, and the next call of this client comes; or, if not `whole`, it ended in
- * the middle of the reply: the client is dropped. Frees `call`. */
+/* The other process has replied, and the next call of this client comes; or, if not `whole`, it
+ * ended in the middle of the reply: the client is dropped. Frees `call`. */
 void ctl_replied(struct ctl_call *call, bool whole);
 /* The method Lower, for a table row with CTL_ACCESS_NONE: root says for whom it asks from now on,
  * and keeps no more than that one's right. */
@@ -176,8 +176,8 @@ struct ctl_client;
 _must_check_ int ctl_client_connect(const char *path, struct ctl_client **ret);
 /*
  * The agent of another node, through the channel of this one: `path` is still that of this node's
- * agent. -EREMOTEIO: there is no way to it, -ENXIO: no such node; the sentence is in `error`. Else
- * as above.
+ * agent. -EREMOTEIO: there is no way to it, -ENXIO: no such node; the sentence is in `error`. Other
+ * errors as of ctl_client_connect().
  */
 #define CTL_HOST_ERROR_SIZE 512
 _must_check_ int ctl_client_connect_host(const char *path, const char *node,

@@ -10,7 +10,7 @@
 #include "include/config.h"
 
 enum config_decider { DECIDER_ARBITER = 1, DECIDER_ETCD = 2, DECIDER_DISK = 4 };
-/* As bits: which of it `to` has, and `from` has not, or has otherwise. */
+/* As bits of enum config_decider: those that are new or changed in `to`. */
 unsigned int config_new_deciders(const struct config *from, const struct config *to);
 /* Asks all arbiters, and waits for them. `must_answer`: one of them, or it is an error. */
 void config_try_arbiters(const struct config *config, bool must_answer,

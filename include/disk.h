@@ -5,7 +5,7 @@
 /* How resources of type disk (resource/disk.c) and the program that mounts them (disk/) agree. */
 
 #define DISK_PROGRAM "holdfast-disk"
-/* Before what it has to say to people, on standard error. */
+/* Marks what the program has to say to people, on standard error. */
 #define DISK_REASON "reason: "
 /* Exit statuses. */
 #define DISK_FAILED 1

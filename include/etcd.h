@@ -28,10 +28,10 @@ struct etcd_settings {
 	char pair[SITE_UUID_SIZE];	   /* of the two sites: names the record */
 	char site[2][SITE_UUID_SIZE];	   /* identities of the clusters: this one, the other one */
 	uint8_t secret[SITE_SECRET_BYTES]; /* that both have; zeros: it cannot be read */
-	uint64_t writer;		   /* another one in each life of each agent */
+	uint64_t writer;		   /* a new number in each life of each agent */
 	bool fails_over;		   /* site.failover */
-	uint64_t hold_s;		   /* not so soon after the last switch */
-	uint8_t limit;			   /* nor more often in a row */
+	uint64_t hold_s; /* no automatic switch for so long after the last switch */
+	uint8_t limit;	 /* most automatic switches in a row */
 };
 
 struct etcd_round {
@@ -71,11 +71,11 @@ struct etcd_state {
  * read last. `now_s`: of the calendar. Allocated; NULL: no memory. */
 char *etcd_print_round(const struct etcd_settings *settings, const struct etcd_round *round,
 		       const struct etcd_state *known, uint64_t now_s);
-/* 1: it was written, and *ret is what stands there now; 0: it is what stood there; -EBADMSG: this
- * is no answer to a transaction. */
+/* 1: the round was written, and *ret is what stands there now; 0: nothing was written, and *ret is
+ * what stands there; -EBADMSG: `text` is no answer to a transaction. */
 _must_check_ int etcd_parse_reply(const struct etcd_settings *settings, const char *text,
 				  struct etcd_state *ret);
-/* Rule Z8. */
+/* Whether a lost site may be replaced now without an order (rule Z8). */
 bool etcd_may_fail_over(const struct etcd_settings *settings, const struct etcd_state *state,
 			uint64_t now_s);
 
@@ -90,7 +90,7 @@ struct etcd_history {
 /* `revision` was just written. Up to which all may be forgotten now; 0: not now. */
 uint64_t etcd_old_revision(struct etcd_history *history, uint64_t revision, ha_time now);
 
-/* What is to be told of the size of its data, as a member says it; "": nothing. */
+/* A warning if etcd's data are near their limit, by the `status` of a member; else "". */
 void etcd_print_size(const char *status, char ret[static ETCD_TEXT_SIZE]);
 
 /* ---- the process ---- */

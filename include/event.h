@@ -26,11 +26,11 @@ enum event_id {
 	EVENT_CHANNEL_ENDED = 110,	/* the process between agents; another one is started */
 	EVENT_KERNEL_PATH = 111,	/* attached */
 	EVENT_KERNEL_UNAVAILABLE = 112, /* refused: why */
-	EVENT_KERNEL_INTERFACE = 113,	/* one could not be served */
+	EVENT_KERNEL_INTERFACE = 113,	/* an interface could not be served */
 	EVENT_KERNEL_INTERFACE_OK = 114,
 	EVENT_KERNEL_FIRST = 115,      /* put before the filters of others again */
 	EVENT_AGENT_RESUMED = 116,     /* goes on where a killed agent was */
-	EVENT_AGENT_NOT_RESUMED = 117, /* could not: why */
+	EVENT_AGENT_NOT_RESUMED = 117, /* could not go on where a killed agent was: why */
 	EVENT_STATE_LOST = 118,	       /* others know a later life of this node */
 	EVENT_NO_CGROUPS = 119,	       /* processes can escape their resource: why */
 	EVENT_CLOCK_SET = 120,	       /* the time of day, by an administrator or a program */
@@ -41,13 +41,13 @@ enum event_id {
 	EVENT_DISK_LOST = 140, /* the quorum disk does not answer */
 	EVENT_DISK_BACK = 141,
 	EVENT_DISK_HELD = 142,	    /* this node counts its vote */
-	EVENT_DISK_HOLD_LOST = 143, /* and does not any more: why */
-	EVENT_DISK_LET_GO = 144,    /* since it is not needed */
+	EVENT_DISK_HOLD_LOST = 143, /* this node does not count its vote any more: why */
+	EVENT_DISK_LET_GO = 144,    /* its vote is given up, since it is not needed */
 	EVENT_DISK_SEEN = 145,	    /* a node is silent on the LAN, and writes to the disk */
 	EVENT_DISK_UNSEEN = 146,
 	EVENT_DISK_NAME_TAKEN = 147, /* somebody else writes to this node's slot */
 	EVENT_DISK_ORDERED = 148,    /* a node was told through the disk to end itself */
-	EVENT_DISK_ORDER = 149,	     /* this one was */
+	EVENT_DISK_ORDER = 149,	     /* this node was told so */
 	EVENT_DISK_OTHER = 150,	     /* a node has another quorum disk than this one */
 	EVENT_DISK_OLDER = 151,	     /* the quorum disk has lost what was written to it */
 	/* 2xx: nodes and heartbeats */
@@ -184,13 +184,13 @@ enum event_id {
 	EVENT_VOLUME_COPY_LOST = 700, /* writes go on without it */
 	EVENT_VOLUME_COMPLETE = 701,
 	EVENT_VOLUME_OLD_COPY = 702, /* is to be used, by command */
-	EVENT_VOLUME_WAITS = 703,    /* writes do, for long: why */
+	EVENT_VOLUME_WAITS = 703,    /* writes have waited for long: why */
 	EVENT_VOLUME_PROBLEM = 720,  /* a node's copy does not work: why */
 	EVENT_VOLUME_WORKS = 721,
 	EVENT_VOLUME_SPLIT = 722, /* both copies were written without each other */
 	EVENT_VOLUME_HEALED = 723,
 	EVENT_VOLUME_GROWN = 724,
-	EVENT_VOLUME_LINK = 725,   /* its copies use another one */
+	EVENT_VOLUME_LINK = 725,   /* its copies use another link */
 	EVENT_VOLUME_BACK = 726,   /* it has the data of a snapshot */
 	EVENT_VOLUMES_ENDED = 740, /* the process that looks after them; another one is started */
 	/* orders that go on without who gave them */
@@ -244,10 +244,10 @@ enum switched {
 enum site_undo {
 	SITE_UNDO_NOT,
 	SITE_UNDO_ORDER,
-	SITE_UNDO_AWAY,	  /* the other site */
-	SITE_UNDO_GROUP,  /* one did not stop */
-	SITE_UNDO_DATA,	  /* they do not arrive there */
-	SITE_UNDO_ACTIVE, /* the other site is, and renews it */
+	SITE_UNDO_AWAY,	  /* the other site is away */
+	SITE_UNDO_GROUP,  /* a group did not stop */
+	SITE_UNDO_DATA,	  /* the data do not arrive at the other site */
+	SITE_UNDO_ACTIVE, /* the other site is active, and renews the record */
 	SITE_UNDO_ETCD,	  /* does not answer */
 };
 
@@ -267,7 +267,7 @@ enum proof {
 	PROOF_COUNT_
 };
 
-/* More than that a lease has ended, or should have: it runs nothing at all (rules Q4, J9). */
+/* The proof says more than that a lease is over: the node runs nothing at all (rules Q4, J9). */
 static inline bool proof_is_off(enum proof proof)
 {
 	return proof == PROOF_FENCED || proof == PROOF_LEFT || proof == PROOF_RELEASED ||
@@ -277,7 +277,7 @@ static inline bool proof_is_off(enum proof proof)
 /* Why the error of a monitor has no consequence (EVENT_MONITOR_SKIPPED). */
 enum monitor_skip {
 	SKIP_INACTIVE,	/* its target is not active here */
-	SKIP_SUSPENDED, /* the cluster is */
+	SKIP_SUSPENDED, /* the cluster is suspended */
 	SKIP_BUSY,	/* another recovery of the same group goes on */
 	SKIP_LEAVING,	/* this node is not online */
 	SKIP_DONE,	/* its final action was taken already */

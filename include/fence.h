@@ -46,7 +46,7 @@ const char *fence_power_word_to_string(enum fence_power_word power);
 struct fence_end {
 	bool ok;       /* OFF: confirmed; others: done */
 	uint8_t power; /* enum fence_power_word, if it was read */
-	uint8_t level; /* that did it, or the last one tried; from 0 */
+	uint8_t level; /* the level that succeeded, or the last one tried; from 0 */
 	uint64_t took_us;
 	char text[FENCE_TEXT];
 };
@@ -61,7 +61,7 @@ struct fence_line {
 		struct fence_end end;
 	};
 };
-/* -EBADMSG: it is none. */
+/* -EBADMSG: `line` is neither a step nor an end. */
 _must_check_ int fence_line_parse(const char *line, size_t n, struct fence_line *ret);
 
 /*

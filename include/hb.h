@@ -58,8 +58,8 @@ enum hb_refusal {
 	HB_REFUSED_SIZE,    /* truncated or oversized */
 	HB_REFUSED_MAGIC,   /* not ours */
 	HB_REFUSED_CLUSTER, /* of a cluster of another name */
-	HB_REFUSED_VERSION, /* a major version that is too new for us, */
-	HB_REFUSED_OLD,	    /* or too old */
+	HB_REFUSED_VERSION, /* a major version that is too new for us */
+	HB_REFUSED_OLD,	    /* a major version that is too old */
 	HB_REFUSED_KEY,	    /* unknown key id */
 	HB_REFUSED_HMAC,
 	HB_REFUSED_SENDER,  /* not a configured peer, or ourselves, or from another's address */
@@ -149,8 +149,8 @@ struct hb_teller {
 /* To whom a vector is sent, and who of them lacks rows: he gets all of them. */
 struct hb_telling {
 	node_mask to, whole;
-	bool beat; /* rather than between two, for a change */
-	bool lean; /* all of them understand it */
+	bool beat; /* a regular beat, not a sending in between for a change */
+	bool lean; /* all of `to` understand lean parts */
 };
 void hb_tell_begin(struct hb_teller *t, const struct vector *v, const struct hb_limits *limits,
 		   const struct hb_telling *telling);
@@ -220,7 +220,7 @@ struct hb_link_stats {
 	uint64_t probes, answers; /* of the kernel path: sent, and taken in */
 	uint64_t late;	     /* beats that came late_percent of the timeout after the last one */
 	uint64_t gap_us_max; /* the longest time between two beats that was no loss, */
-	ha_time heard_since; /* since then */
+	ha_time heard_since; /* since when `gap_us_max` counts */
 	uint64_t duplicate;  /* the same vector had come by another link, or twice */
 	ha_time last_heard;
 	/* The newest datagram from the peer's address that was refused, and its newest beat that
@@ -230,10 +230,10 @@ struct hb_link_stats {
 	struct sockaddr_storage strange_address; /* HB_REFUSED_ADDRESS: from there */
 	/* When the kernel of the peer last said that it takes no heartbeats: forged as easily. */
 	ha_time closed_at;
-	bool firewall;				     /* which forbids them; else nobody listens */
+	bool firewall; /* with `closed_at`: a firewall forbids them; else nobody listens */
 	uint32_t rtt_us_p50, rtt_us_p99, rtt_us_max; /* of the newest 128 samples; 0: none */
 	bool open;				     /* our socket of this link exists */
-	int error;				     /* if not: why, a negative errno */
+	int error;				     /* if not `open`: why, a negative errno */
 };
 
 /* Opens what can be opened; a link whose address is not (yet) there is left closed and tried

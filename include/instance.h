@@ -34,12 +34,12 @@ struct instance {
 	bool up;	      /* its start ended well, and nothing was heard of its end */
 	bool dirty;	      /* something of it may run that is no good: that is stopped first */
 	bool promoted;	      /* it is, or may be */
-	bool ended;	      /* the order: well, */
-	bool failed;	      /* or not, */
-	bool given_up;	      /* or the core waits no longer */
+	bool ended;	      /* the order was carried out */
+	bool failed;	      /* the order has failed */
+	bool given_up;	      /* the core waits no longer for the order */
 	bool stuck;	      /* the last stop has failed */
 	uint8_t failed_times; /* in a row */
-	ha_time since, again; /* it is up; it is tried again */
+	ha_time since, again; /* since when it is up; when it is tried again */
 };
 
 struct instance_facts {
@@ -60,13 +60,13 @@ enum instance_step instance_next(struct instance *i, const struct instance_facts
 				 ha_time now);
 /* The core orders to promote or demote it. */
 void instance_order(struct instance *i, enum instance_step order);
-/* It gives that up. True: what is under way is to be ended. */
+/* The core gives its order up. True: what is under way is to be ended. */
 bool instance_give_up(struct instance *i);
 /* What was under way has ended. */
 void instance_done(struct instance *i, bool ok, ha_time now);
-/* It has ended by itself. True: the core has to know, for it was promoted. */
+/* The instance has ended by itself. True: the core has to know, for it was promoted. */
 bool instance_lost(struct instance *i, ha_time now);
-/* It was tried in vain more than once, so a group would fail here. */
+/* The instance has failed more than once in a row and is not up: a group would fail here. */
 bool instance_is_down(const struct instance *i);
 
 /* What the next agent has to know if this one dies now. */

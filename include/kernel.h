@@ -27,19 +27,19 @@ struct hb_kernel_config {
 
 /*
  * Loads the programs. Maps that a former agent left attached are taken over, and reset first of
- * all: no lease, nothing delegated, nothing answered (rule K10); the core's first `now` comes
- * after this. Attaches to nothing new yet; but programs that use other maps (of another layout,
- * say) are replaced at once. Needs CAP_NET_ADMIN, CAP_BPF and CAP_PERFMON; to take over,
- * CAP_SYS_ADMIN. -errno with a sentence in `error` that says what was refused and what that may be
- * due to: -EPERM (no CAP_BPF, lockdown), -ENOSYS or -EOPNOTSUPP (kernel without BPF or clsact),
- * -EINVAL (refused by the verifier), -ENOMEM. Then nothing of ours stays attached, if that is
- * possible. With resume_incarnation maps in which its lease is valid are taken over as they are.
- * -ESTALE: there are none, and those that there are were reset. Then, and after any other failure,
- * call it without.
+ * all: no lease, nothing delegated, nothing answered (rule K10); the core's first `now` comes after
+ * this. Attaches to nothing new yet; but programs that use other maps (of another layout, say) are
+ * replaced at once. Needs CAP_NET_ADMIN, CAP_BPF and CAP_PERFMON; to take over, CAP_SYS_ADMIN.
+ * -errno with a sentence in `error` that says what was refused and what that may be due to: -EPERM
+ * (no CAP_BPF, lockdown), -ENOSYS or -EOPNOTSUPP (kernel without BPF or clsact), -EINVAL (refused
+ * by the verifier), -ENOMEM. Then nothing of ours stays attached, if that is possible. With
+ * resume_incarnation maps in which its lease is valid are taken over as they are. -ESTALE: there
+ * are no such maps, and all others were reset. Then, and after any other failure, call it again
+ * without resume_incarnation.
  */
 _must_check_ int hb_kernel_new(const struct hb_kernel_config *config, struct hb_kernel **ret,
 			       char error[HB_ERROR_SIZE]);
-/* Of the maps, by this build: a lease goes on only in those of the same form. */
+/* The form of the maps in this build: a lease goes on only in maps of the same form. */
 uint64_t hb_kernel_form(void);
 /* Frees what this process holds. Programs and maps stay attached and in force. */
 struct hb_kernel *hb_kernel_free(struct hb_kernel *kernel);
@@ -64,7 +64,7 @@ bool hb_kernel_changed(struct hb_kernel *kernel);
 /* The next look is to include this interface. */
 void hb_kernel_touch(struct hb_kernel *kernel, int index);
 
-/* How many carried both programs after that. */
+/* How many interfaces carried both programs at the last attach or look. */
 unsigned int hb_kernel_interfaces(const struct hb_kernel *kernel);
 
 #define HB_PROBLEM_SIZE 160
@@ -88,8 +88,8 @@ _must_check_ int hb_kernel_news(struct hb_kernel *kernel, struct hb_kernel_probl
  */
 _must_check_ int hb_kernel_detach(char error[HB_ERROR_SIZE]);
 
-/* An agent has ended and its floating IPs are removed: what is left attached protects them no more,
- * and goes on otherwise. Needs no struct hb_kernel. */
+/* An agent has ended and its floating IPs are removed: the programs that stay attached forget these
+ * addresses and the lease, and go on with the rest. Needs no struct hb_kernel. */
 _must_check_ int hb_kernel_forget(char error[HB_ERROR_SIZE]);
 
 /* An agent's new life begins: peers are told this incarnation, and are answered from now on. */
@@ -145,8 +145,8 @@ unsigned int hb_kernel_prune(struct hb_kernel *kernel);
  */
 _must_check_ int hb_kernel_offer(struct hb_kernel *kernel, const char *path,
 				 char error[HB_ERROR_SIZE]);
-/* Whether that program is in force for this cgroup, both ways, with the lease of this node: 1, 0,
- * -errno. */
+/* Whether the program for units is in force for this cgroup, both ways, with the lease of this
+ * node: 1, 0, -errno. */
 _must_check_ int hb_kernel_holds(const struct hb_kernel *kernel, int cgroup_fd);
 /* The agent ends, and has stopped all: until the next one begins, units are a person's. */
 void hb_kernel_release(struct hb_kernel *kernel);

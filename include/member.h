@@ -6,8 +6,8 @@
 
 /*
  * Whom to ask about the cluster. 0: the agent at `path`, which is in the cluster, or knows that all
- * of it was stopped. 1: it is not, and the node `name` is. -EHOSTUNREACH: it is not, and no node
- * that is was found in 2 s. Else -errno of asking this agent.
+ * of it was stopped. 1: the node `name`, since this agent is outside. -EHOSTUNREACH: this agent is
+ * outside, and no member was found in 2 s. Else -errno of asking this agent.
  */
 struct ctl_member {
 	char self[32], name[32]; /* "": not known */

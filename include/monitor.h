@@ -71,7 +71,7 @@ void monitor_ratio(struct monitors *monitors, uint16_t ratio);
 
 /* Figures of the checks of one monitor, a few seconds old at most. */
 void monitor_stats(const struct monitors *monitors, uint16_t monitor, struct monitor_stats *ret);
-/* Asks for fresh ones, which come in a moment. */
+/* Asks for fresh figures, which come in a moment. */
 void monitor_stats_refresh(struct monitors *monitors);
 
 ha_time monitor_deadline(const struct monitors *monitors);

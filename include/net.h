@@ -41,7 +41,7 @@ struct net_prefix {
 struct net_route {
 	bool rule;
 	bool onlink;	      /* the gateway need not be in a subnet of the interface */
-	bool any_source;      /* instead of `from` */
+	bool any_source;      /* no `from` at all, not even the floating IP */
 	struct net_prefix to; /* not given: everywhere */
 	/* What the node's own packets have as source; of a rule: whose packets it is about. Not
 	 * given: the floating IP. */
@@ -62,9 +62,10 @@ struct net_fip_config {
 	char interface[NET_IFNAME_MAX]; /* "": the one whose subnet holds the address */
 	uint32_t check_ms;		/* how long a duplicate check listens; 0: no check */
 	uint32_t refresh_s;		/* announce again this often while held; 0: never */
-	uint32_t lifetime_s; /* unless its guard says that it ends in time: the kernel removes it
-				so long after the last net_confirm(); 0: it never does */
-	char **uplinks;	     /* interfaces that lead to it; NULL: its own */
+	/* the kernel removes the address so long after the last net_confirm(), unless its guard
+	 * ends it in time; 0: never */
+	uint32_t lifetime_s;
+	char **uplinks;		  /* interfaces that lead to it; NULL: its own */
 	uint64_t link_timeout_us; /* without a link for so long, its group goes; 0: never */
 	/* Copied when the address is started. */
 	struct net_route *routes;
@@ -79,7 +80,7 @@ enum net_event_type {
 	NET_EVENT_CONFLICT,  /* another host has it while we hold it; `text` says its MAC. Once */
 	NET_EVENT_ASKED,     /* answer to net_fip_ask(): see `asked`; `text` says who has it, by
 			      * MAC, or why it could not be asked */
-	/* A route or rule of the floating IP was gone and is back; or that is not possible yet. */
+	/* A route or rule of the floating IP was gone and is back; or it cannot be put back yet. */
 	NET_EVENT_ROUTE_BACK,
 	NET_EVENT_ROUTE_MISSING,
 	NET_EVENT_ADDRESSES_CHANGED, /* any local address came or went: retry closed links */
@@ -200,7 +201,7 @@ _must_check_ int net_remove_stray(struct net *net, const struct net_fip_config *
 				  ha_time now);
 
 /* A stray address was removed lately, so another program of this node may put it back at any
- * moment; and nobody needs it here on an interface that answers nobody. */
+ * moment; false if the address is also on an interface that answers nobody, where it may stay. */
 bool net_is_contended(const struct net *net, const struct net_fip_config *config, ha_time now);
 
 /* Another host that answered for a floating IP while it was held here, in the last seconds. Those

@@ -32,8 +32,8 @@ struct postgres_leave {
 	char secret[POSTGRES_SECRET_SIZE]; /* by which the copies know each other: hexadecimal */
 	uint32_t timeout_ms;		   /* for which writes wait for a standby that hangs */
 	bool there;			   /* the other node is a member of the cluster */
-	bool follow;			   /* it was given the database last (rule U23), */
-	bool old;			   /* and the row does not name this copy (rule U3) */
+	bool follow;	 /* the other node was given the database last (rule U23) */
+	bool old;	 /* the row does not name this copy as current (rule U3) */
 	uint32_t chosen; /* not 0: a person chose its data, by the command of this number (U12) */
 	bool doubt;	 /* nobody remembers which copy is the newest (rule U11) */
 	/* Writes need not wait for the other copy. Void unless `change` is that of the newest
@@ -47,7 +47,7 @@ struct postgres_report {
 	char other[NAME_SIZE]; /* whom `in_sync` is about */
 	uint8_t copy;	       /* enum copy_state */
 	uint8_t percent;       /* done of a new copy; else 0 */
-	uint32_t change;       /* another one with each other value of these: */
+	uint32_t change;       /* a new number whenever `other` or one of the next four changes */
 	bool promoted;
 	bool in_sync;	      /* the other copy has each acknowledged transaction, and will have */
 	bool frozen;	      /* commits wait */
@@ -66,9 +66,9 @@ int postgres_report_from_json(const json_t *json, struct postgres_report *ret);
 int postgres_send(int fd, json_t *json);
 /* One message, the caller's. -EAGAIN: none is there yet; another -errno: none will come. */
 int postgres_receive(int fd, json_t **ret);
-/* With the keeper of this database; the descriptor never waits. -errno. */
+/* Connects with the keeper of this database; the descriptor never waits. -errno. */
 int postgres_connect(const char *run_directory, const char *name);
-/* As that keeper, in the place of a former one. -errno. */
+/* Listens as the keeper of this database, in the place of a former one. -errno. */
 int postgres_listen(const char *run_directory, const char *name);
 
 #endif

@@ -19,7 +19,7 @@
  * hangs in the kernel. */
 #define PROC_TERM_GRACE_US 500000ULL
 #define PROC_KILL_GRACE_US 2000000ULL
-/* The first one for services that a program was to stop. */
+/* From SIGTERM to SIGKILL for services that a program was to stop. */
 #define PROC_REST_GRACE_US 5000000ULL
 
 /* In place of the path in argv[0]: the program that this process runs, even if its file has been
@@ -30,8 +30,8 @@ struct proc_program {
 	const char *name;  /* of a job: names its lines in the journal */
 	char *const *argv; /* argv[0] is an absolute path, or PROC_SELF */
 	/* What the new process does in place of a program; returns its exit status. It is a copy of
-	 * this process, a job of what that was when it made its jobs, and free of all that a
-	 * program is free of. That takes a third of the time of PROC_SELF. NULL: a program. */
+	 * this process (for a job: as it was at proc_jobs_new()), and free of all that a program is
+	 * free of. That takes a third of the time of PROC_SELF. NULL: a program. */
 	int (*here)(int argc, char **argv);
 	char *const *env; /* NULL: a PATH, and nothing else */
 	/* More variables, as "NAME=file": the new process takes the first line of a file that only
@@ -51,7 +51,7 @@ struct proc_program {
 	/* Of a job: a line on standard error that begins so has the reason of a failure. NULL: none
 	 * does, and standard error is the journal at once. */
 	const char *mark;
-	bool says;	   /* so does a success: what there is to say of it */
+	bool says;	   /* a success may have a line with `mark`, too */
 	uint64_t limit_us; /* then it is ended; 0: it may run for ever */
 	/* The program is killed when we die: what the next agent does about the same thing must not
 	 * meet it. What it has started by then is not. */
@@ -132,8 +132,8 @@ void proc_find_reason(const char *text, size_t n, const char *mark,
 
 /* What a program prints. */
 struct proc_output {
-	bool errors_apart; /* they go where ours go, */
-	bool errors_lost;  /* or nowhere */
+	bool errors_apart; /* errors go where ours go */
+	bool errors_lost;  /* errors go nowhere */
 	char *data;	   /* the newest `size` bytes */
 	size_t size, n;
 	uint64_t total;
@@ -167,10 +167,10 @@ void proc_watch_serve(struct proc_watch *watch);
 void proc_watch_kill(struct proc_watch *watch);
 /* Serves the program until it has ended. */
 void proc_watch_wait(struct proc_watch *watch);
-/* Runs a program of the system, which is found by PATH, and waits for it. Of `program` count argv,
- * input, limit_us, here and with that the name. Its exit status; -ENOENT: it is not installed;
- * -ETIME: it was ended, since it took too long; -EIO: something else has ended it. `output`: as
- * above. */
+/* Runs a program of the system, which is found by PATH, and waits for it. Of `program` only `argv`,
+ * `input`, `limit_us`, `here` and with it `name` count. Its exit status; -ENOENT: it is not
+ * installed; -ETIME: it was ended, since it took too long; -EIO: something else has ended it.
+ * `output`: as above. */
 _must_check_ int proc_run(const struct proc_program *program, struct proc_output *output);
 /* Whether PATH has a program of this name; `ret` says where. */
 bool proc_find(const char *name, char ret[static PATH_MAX]);

@@ -20,7 +20,7 @@ struct disk_beat {
 	uint64_t claim;	  /* no two nodes use the same; 0: none */
 	uint64_t hold_us; /* the hold that this write gives or renews lasts so long; 0: none */
 	uint64_t renewal; /* grows with each write that does so */
-	uint64_t epoch;	  /* of no newer one it has views or rows by half of the votes (B12) */
+	uint64_t epoch;	  /* its views and rows by half of the votes are of no newer epoch (B12) */
 	/* what it would say on the LAN (rule B4) */
 	uint64_t installed; /* epoch of its view; 0: none */
 	node_mask heard;    /* whom it hears there */

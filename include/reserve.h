@@ -22,10 +22,10 @@ struct reserve_disks {
 	size_t n;
 	char name[RESERVE_DISKS_MAX][RESERVE_NAME_SIZE];
 };
-/* Adds those that a device stands on. -errno, with `why`. */
+/* Adds the disks that a device stands on. -errno, with `why`. */
 _must_check_ int reserve_add_disks(struct reserve_disks *disks, const char *device,
 				   char why[static RESERVE_WHY_SIZE]);
-/* ... or the whole volume group of a logical volume, which need not be active. */
+/* Adds the disks of the whole volume group of a logical volume, which need not be active. */
 _must_check_ int reserve_add_group(struct reserve_disks *disks, const char *volume,
 				   char why[static RESERVE_WHY_SIZE]);
 
@@ -65,7 +65,7 @@ _must_check_ enum reserve_result reserve_test(const struct reserve_disks *disks,
 _must_check_ enum reserve_result reserve_take(const struct reserve_disks *disks,
 					      const struct reserve_node *node,
 					      char why[static RESERVE_WHY_SIZE]);
-/* Rules E6, E7: that is still so. */
+/* Rules E6, E7: looks whether still only this node can write to them. */
 _must_check_ enum reserve_result reserve_look(const struct reserve_disks *disks,
 					      const struct reserve_node *node,
 					      char why[static RESERVE_WHY_SIZE]);
@@ -84,7 +84,7 @@ _must_check_ enum reserve_result reserve_join(const struct reserve_disks *disks,
 _must_check_ enum reserve_result reserve_expel(const struct reserve_disks *disks,
 					       const struct reserve_node *node, const char *victim,
 					       char why[static RESERVE_WHY_SIZE]);
-/* DONE: that is so; TAKEN: it can write to one of them at least. */
+/* DONE: `victim` can write to none of them; TAKEN: it can write to one at least. */
 _must_check_ enum reserve_result reserve_see(const struct reserve_disks *disks,
 					     const struct reserve_node *node, const char *victim,
 					     char why[static RESERVE_WHY_SIZE]);

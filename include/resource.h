@@ -30,7 +30,8 @@ struct exec_context {
 	uint32_t off;	    /* bit by node: it is fenced, or is this one; what it did has ended */
 	uint8_t node;	    /* this one */
 	uint64_t epoch;	    /* of the row that gives it the group */
-	/* start of a volume: without its other copy; though it is not whole (rules U6, U12) */
+	/* start of a volume. `alone`: without its other copy; `force`: though this one is not whole
+	 * (rules U6, U12) */
 	bool alone, force;
 };
 /* The CLP_ names that existing start and stop scripts test. Allocated NULL-terminated vector, NULL
@@ -72,7 +73,7 @@ struct resource_order {
 	uint32_t operation; /* to be answered */
 	uint16_t number;    /* of the resource, also when its index becomes another one */
 	bool stop;	    /* else start */
-	bool role;	    /* demote, else promote it, which runs (rule G42) */
+	bool role;	    /* the instance that runs is demoted (`stop`) or promoted (rule G42) */
 	bool proven;	    /* start: nobody else can have it */
 	bool leftover; /* stop: it may be from a former agent, which this one knows nothing of */
 	const char *waits; /* tend: the reason that it gave last */
@@ -89,7 +90,7 @@ struct resource_type {
 	/* ---- configuration ---- */
 	const struct config_key *keys; /* beside those of all resources (config/keys.c) */
 	size_t own_size;	       /* of the struct that they fill: resource_config.own */
-	bool address;		       /* which begins with a struct net_fip_config */
+	bool address;		       /* `own` begins with a struct net_fip_config */
 	bool brief;		       /* its start takes milliseconds, as that of an address */
 	/* Pure: what no value alone shows, of resource `index`. NULL: nothing. */
 	void (*check)(const struct config *config, uint16_t index, struct config_report *report);
@@ -105,16 +106,16 @@ struct resource_type {
 	/* What may be left of it on a node that has lost it cannot harm who has it next (rules E5,
 	 * U10). NULL: it may. */
 	bool (*lets_go)(const struct resource_config *resource);
-	/* Nor can this one while that node has no lease, so it has to stop before the next one
-	 * (rule K18). NULL: it may harm. */
+	/* What is left of it cannot harm while its node has no lease; so it has to stop before that
+	 * node's next lease (rule K18). NULL: it may harm. */
 	bool (*isolated)(const struct resource_config *resource);
 
 	/* Of one that runs on all nodes of its group: it is promoted on one of them, by run() with
 	 * `role`. NULL: it is the same on all (rule G42). */
 	bool (*promotes)(const struct resource_config *resource);
 
-	/* It keeps a copy of its data on each of the two nodes of its group, and runs on both: all
-	 * but `resource`. NULL: it is no database. */
+	/* It keeps a copy of its data on each of the two nodes of its group, and runs on both.
+	 * Returns all fields but `resource`. NULL: it is no database. */
 	struct database_config (*database)(const struct resource_config *resource);
 
 	/* ---- work: none of it waits ---- */
@@ -128,7 +129,8 @@ struct resource_type {
 	 * what; RESOURCE_DONE: it is done; 0: the answer follows. */
 	int (*run)(const struct resource_order *order);
 	const char *cannot[2];
-	/* Ends an operation, which still answers; RESOURCE_DONE: it is ended, and `too_late`. */
+	/* Ends an operation, which still answers; RESOURCE_DONE: it is ended now, and `too_late` is
+	 * the text of its answer. */
 	int (*kill)(const struct resource_order *order);
 	const char *too_late;
 	/* Does the resource run? The answer follows, UNCONFIRMED in any doubt. -errno: it cannot be
@@ -158,8 +160,8 @@ struct resource_type {
 	bool (*by_processes)(const struct resource_config *resource);
 	/* What the end of a program of its means, for people. NULL: it is told as it is. */
 	const char *(*explain)(const struct proc_end *end, char buf[static EVENT_TEXT_SIZE]);
-	/* Another configuration was taken while the resource may run: what of it can change then
-	 * (config_key.live) may have. NULL: its driver reads that when it needs it. */
+	/* Another configuration was taken while the resource may run: its live keys
+	 * (config_key.live) may have changed. NULL: its driver reads them when it needs them. */
 	void (*renew)(const struct resource_order *order);
 	/* Something may have happened to a resource of this type (resources_dispatch()). NULL:
 	 * never. */
@@ -248,7 +250,7 @@ struct resource_host {
 	 * systemd; -errno and `why`: there is none. */
 	int (*offer)(char ret_path[static PATH_MAX], char why[static EVENT_TEXT_SIZE],
 		     void *userdata);
-	/* That program is in force for this process; else `why`. */
+	/* Whether the program of offer() is in force for this process; else `why`. */
 	bool (*holds)(pid_t process, char why[static EVENT_TEXT_SIZE], void *userdata);
 	/* Addresses of this machine, or only links, are others now. */
 	void (*network_changed)(bool addresses, void *userdata);
@@ -286,7 +288,7 @@ void resources_dispatch(struct resources *resources);
 /* Rules G40 to G47, when something has changed or a second is over: starts and stops the instances
  * of this node. */
 void resources_settle(struct resources *resources);
-/* Something of them may run. */
+/* Something of an instance may run on this node. */
 bool resources_have_instances(const struct resources *resources);
 /* Why a group would fail here; NULL: it would not, as far as is known. */
 const char *resources_instance_problem(const struct resources *resources, uint16_t index);

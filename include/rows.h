@@ -55,7 +55,7 @@ static inline void code_cluster_intent(struct codec *c, struct cluster_intent *r
 		row->site_term = 0;
 }
 
-/* Up to the last byte that is not 0. */
+/* The bytes of `stopped` up to the last one that is not 0. */
 static inline uint8_t count_stopped(const struct group_intent *row)
 {
 	uint64_t word;
@@ -71,8 +71,8 @@ static inline uint8_t count_stopped(const struct group_intent *row)
 	return (uint8_t)n;
 }
 
-/* Without the zeros at their end, so that one state has one form. Returns how many resources there
- * must be at least. */
+/* The bits of `stopped` without the zeros at their end, so that one state has one form. Returns how
+ * many resources there must be at least. */
 static inline unsigned int code_stopped(struct codec *c, struct group_intent *row)
 {
 	uint8_t n = c->reads ? 0 : count_stopped(row);

@@ -61,8 +61,8 @@ _must_check_ int pair_key_parse(const char *text, struct pair_key *ret);
 
 /* What two sites have in common when one has the other's key. */
 void site_first_secret(const struct site_key *key, uint8_t ret[SITE_SECRET_BYTES]);
-/* What they have in common from then on. It begins with `tag`, a random number that is no secret:
- * whoever else has used the key has got another one. */
+/* What the two sites have in common after that first secret. It begins with `tag`, a random number
+ * that is no secret: whoever else has used the key has got another one. */
 #define SITE_TAG_BYTES 8
 void site_secret(const uint8_t seed[SITE_SECRET_BYTES], const uint8_t tag[SITE_TAG_BYTES],
 		 uint8_t ret[SITE_SECRET_BYTES]);
@@ -93,7 +93,7 @@ struct pair_own {
 	bool alone;   /* written, or may be, since both were the same */
 };
 
-/* What the other one says. It may have said it some time ago. */
+/* What the other site says. It may have said it some time ago. */
 struct pair_word {
 	struct pair_term term;
 	bool able;  /* could have the volume in use */
@@ -144,7 +144,7 @@ struct site_link {
 	uint32_t id; /* by which the agent knows it */
 	char uuid[SITE_UUID_SIZE];
 	uint8_t state;	/* enum site_state */
-	bool made_here; /* the key was */
+	bool made_here; /* the key was made at this site */
 	uint8_t n_addresses;
 	struct sockaddr_storage address[SITE_ADDRESSES_MAX]; /* with ports */
 	uint8_t secret[SITE_SECRET_BYTES];
@@ -179,8 +179,8 @@ struct site_settings {
 /* What the process tells of a pair that is carried, of all its connections together, twice a
  * second; and when one of them ends. */
 struct site_carried {
-	uint32_t id;	      /* of the volume */
-	bool full;	      /* it was cut for that; then the rest is as it was */
+	uint32_t id; /* of the volume */
+	bool full;   /* cut since the buffer was full; the other fields are as they were then */
 	uint64_t written;     /* bytes of DRBD here */
 	uint64_t waiting;     /* of them not sent yet */
 	uint64_t behind;      /* bytes written there that are not here, at least */

@@ -15,7 +15,7 @@ struct site_word {
 	uint8_t role;  /* enum site_role */
 	bool complete; /* it has all data of the groups that only the active site runs */
 	bool needs;    /* it is the active one, and etcd does not answer it (rule Z12) */
-	bool serves;   /* it is, and has its right from etcd: so another one was asked (rule Z8) */
+	bool serves;   /* it is the active one, and has that right from etcd (rule Z8) */
 	/* so long after `asked`, on the clock of who asked, it will not begin to be active */
 	uint64_t pledged_us;
 	ha_time asked;
@@ -23,18 +23,18 @@ struct site_word {
 
 /* What etcd keeps for both sites. */
 struct site_record {
-	uint64_t revision; /* another one after each write; 0: there is no record */
+	uint64_t revision; /* a new number after each write; 0: there is no record */
 	uint32_t term;	   /* as in struct cluster_intent; 0: it cannot be read */
-	bool ours;	   /* this site is the active one, */
-	bool held;	   /* and whoever is writes it again and again: */
-	uint64_t wait_us;  /* when nobody has for so long, it is over */
+	bool ours;	   /* this site is the active one */
+	bool held;	   /* the active site renews the record again and again */
+	uint64_t wait_us;  /* not renewed for so long, the right to be active is over */
 	bool by_itself;	   /* the last switch was nobody's order */
 	bool mine;	   /* this node has written it, in this life */
 };
 
 struct site_answer {
 	uint32_t round;
-	int result;	 /* -errno: what was ordered is done, or will be, or not */
+	int result;	 /* -errno: it is not known whether the order is or will be done */
 	bool written;	 /* as ordered; else `record` is what stands there */
 	bool fails_over; /* a lost site may be replaced now without an order */
 	struct site_record record;
@@ -50,12 +50,12 @@ struct core_site_info {
 	uint8_t role;	     /* enum site_role */
 	uint32_t term;	     /* of it */
 	bool settled;	     /* all members have that on disk: the other site may be told */
-	bool known;	     /* nothing else can be so that this node does not know of */
+	bool known;	     /* the role is sure: no switch can have passed this node by */
 	bool serves;	     /* this node may run the groups of the active site */
 	uint64_t us;	     /* since it has the role */
 	uint64_t left_us;    /* so long `known` and `serves` hold, whatever happens; UINT64_MAX */
-	bool needs;	     /* the other site's word, since etcd does not answer (rule Z12) */
-	bool by_word;	     /* `serves` is by that */
+	bool needs;	     /* it needs the other site's word: etcd does not answer (rule Z12) */
+	bool by_word;	     /* `serves` rests on the other site's word */
 	uint64_t pledged_us; /* so long this site surely does not begin to be active */
 	bool far;	     /* the other site tells a number that is not taken (rule Z1) */
 	bool live;	     /* somebody renews the record, and it is none of the members */

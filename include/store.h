@@ -175,10 +175,10 @@ uint64_t store_events_lost(const struct store *store);
 
 /* A file in memory with these records, for other processes. It stays the same. */
 int store_events_fd(const struct store *store);
-/* Wakes those of them that wait for records. */
+/* Wakes the other processes that wait for records. */
 void store_call_readers(const struct store *store);
 
-/* ---- in such a process: the store goes on meanwhile, and knows nothing of it ---- */
+/* ---- in a reading process: the store goes on meanwhile, and knows nothing of it ---- */
 
 struct event_ring;
 /* -EBADMSG: it is of another build. */
@@ -188,11 +188,11 @@ void event_ring_close(const struct event_ring *ring);
  * one to come. */
 uint64_t event_ring_first(const struct event_ring *ring);
 uint64_t event_ring_end(const struct event_ring *ring);
-/* Of the first record with a higher number; the end if there is none. */
+/* The place of the first record with a higher number; the end if there is none. */
 uint64_t event_ring_above(const struct event_ring *ring, uint64_t number);
 /* False: another record has been written over it. */
 bool event_ring_read(const struct event_ring *ring, uint64_t place, struct event_record *ret);
-/* Until there is a record at `place`. */
+/* Waits until there is a record at `place`. */
 void event_ring_wait(const struct event_ring *ring, uint64_t place);
 
 #endif

@@ -101,8 +101,8 @@ struct volume_pair {
 	 * still uses the device is ended, and the other site gets all that was written. */
 	bool serves;
 	uint32_t id;
-	/* Of the pair; "": there is none. Another one than before: all data are copied anew, from
-	 * where it serves. */
+	/* Of the pair; "": there is none. If it changes, all data are copied anew from the site
+	 * where the volume serves. */
 	char uuid[VOLUME_PAIR_SIZE];
 	bool first; /* of the two sites: just one of them is, where the key of the sites was made */
 	bool link;  /* be connected to the other site */
@@ -117,8 +117,8 @@ struct volume_pair {
 	char back[NAME_SIZE];
 };
 
-/* In the place of that snapshot: the data stay, but what uses the volume starts only when it has
- * its device, as after the end of a pair. */
+/* As `back`, in the place of a snapshot: the data stay, but what uses the volume starts only when
+ * it has its device, as after the end of a pair. */
 #define VOLUME_BACK_NOW "+now"
 
 /* How its copy at this site stands to the one at the other site, from the node that has the volume
@@ -133,7 +133,7 @@ struct volume_pair_report {
 	 * each write on its disk. */
 	bool in_sync;
 	bool ahead;	 /* it was written here, or may be, since both were the same */
-	bool written;	 /* it surely was, by its numbers */
+	bool written;	 /* it surely was written here since then, by its numbers */
 	bool whole;	 /* not half overwritten */
 	bool split;	 /* both were written: they do not connect */
 	bool frozen;	 /* writes wait for the other site */
@@ -144,8 +144,8 @@ struct volume_pair_report {
 	char problem[VOLUME_PROBLEM_SIZE];
 };
 
-/* CORE_ACTION_VOLUME (struct copy_leave): what DRBD may do, until the next one. Before the first
- * one it connects to nobody. Each is carried out even if nothing is to be done for it, and
+/* CORE_ACTION_VOLUME (struct copy_leave): what DRBD may do, until the next leave. Before the first
+ * leave DRBD connects to nobody. Each is carried out even if nothing is to be done for it, and
  * reported, unless a newer one has come. */
 struct volume_leave {
 	uint8_t kind;
@@ -155,8 +155,8 @@ struct volume_leave {
 	/* Writes need not wait for the other copy. Void if there is a newer report, or something to
 	 * report (rule U4). */
 	bool go_on;
-	bool link;   /* may be connected to the other copy; else it is cut off by force, */
-	bool leaves; /* or in good order, since this node leaves (rule U16) */
+	bool link;   /* may be connected to the other copy; else that one is cut off */
+	bool leaves; /* cut off in good order, not by force: this node leaves (rule U16) */
 	/* Nobody remembers that the volume was ever used (rule U11b). Then two empty copies are
 	 * complete, else their data are lost. */
 	bool fresh;
@@ -169,16 +169,16 @@ struct volume_report {
 	uint8_t copy; /* enum copy_state: this one, by its own metadata. UNKNOWN: nothing but
 		       * `problem` counts, and the core hears nothing */
 	uint32_t id;
-	uint32_t change; /* another one, unless only `leave` has changed */
-	uint32_t leave;	 /* number of the newest one that has been carried out; 0: none */
+	uint32_t change; /* a new number with each report, unless only `leave` has changed */
+	uint32_t leave;	 /* number of the newest leave that has been carried out; 0: none */
 	bool promoted;	 /* here */
-	bool there;	 /* and the other copy, as far as it is heard */
+	bool there;	 /* the other copy is promoted, as far as it is heard */
 	bool frozen;	 /* writes wait */
 	bool ahead;	 /* by its numbers it was written without the other copy (rule U8) */
 	bool connected;
 	bool in_sync;	       /* connected, and the other copy has everything */
 	uint8_t percent;       /* done of a resync, to here or from here; else 100 */
-	uint64_t behind_bytes; /* what is left of it */
+	uint64_t behind_bytes; /* what is left of the resync */
 	uint64_t left_us;      /* how long that will take; 0: not known */
 	uint64_t bytes; /* as programs see it; where it is not in use, as this copy allows; 0: ? */
 	uint64_t pool_bytes, pool_free;	   /* of the volume group or thin pool; 0: not known */

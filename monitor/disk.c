@@ -19,7 +19,7 @@ static void fail(const struct monitor *m, struct job_result *ret, const char *wh
 		       error_words(error));
 }
 
-/* Of this process for good: each works at one check at a time. */
+/* One block for the whole process, which works at one check at a time. */
 static uint8_t *get_block(void)
 {
 	static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
@@ -80,7 +80,7 @@ static const char *write_file(int directory, const char *name)
 	_cleanup_close_ int fd = -1;
 	ssize_t n;
 
-	/* One of a check that was cut; and nobody's link is followed. */
+	/* Removes the file of a check that was cut; with O_EXCL nobody's link is followed. */
 	if (unlinkat(directory, name, 0) < 0 && errno != ENOENT)
 		return "cannot remove the file of the last check";
 	fd = openat(directory, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);

@@ -164,6 +164,6 @@ static void icmp_end(struct monitor *m)
 	m->check = NULL;
 }
 
-/* That nothing comes back is how an address fails. */
+/* An address fails by not answering: that is no time-out. */
 const struct monitor_driver monitor_driver_ping = {
 	.begin = icmp_begin, .end = icmp_end, .silence_is_failure = true};

@@ -63,7 +63,7 @@ static void reap(struct monitors *m)
 			m->zombies[i] = 0;
 }
 
-/* Closes what leads to it; it ends by itself when its socket is closed. */
+/* Closes what leads to the process, which ends by itself when its socket is closed. */
 static void let_go(struct monitors *m)
 {
 	m->source = sd_event_source_disable_unref(m->source);
@@ -111,7 +111,7 @@ static void died(struct monitors *m, const char *text, ha_time now)
 	m->config.died(text, wait_us, m->config.userdata);
 }
 
-/* How it ended, if that is known. */
+/* The process has ended: tells how, if that is known. */
 static void socket_ended(struct monitors *m, ha_time now)
 {
 	pid_t pid = m->pid;
@@ -391,7 +391,7 @@ static void end_process(struct monitors *m)
 	bool unsent = m->unsent;
 
 	m->full = false;
-	/* If there is no room for it the process ends with its socket, but less politely. */
+	/* Without room for this order the process ends with its socket, but less politely. */
 	send_orders(m, true);
 	m->unsent = unsent; /* that was no order for any monitor */
 	let_go(m);

@@ -159,8 +159,8 @@ static void pid_begin(struct monitor *m)
 	worker_start_job(m, &read_job);
 }
 
-/* What it knows of the process stays: when it begins anew, a number that was used again still
- * means nothing. */
+/* What is known of the process stays: after the next start, another process that has got its number
+ * is still recognized. */
 static void pid_stop(struct monitor *m)
 {
 	if (m->keep)

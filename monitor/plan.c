@@ -120,7 +120,7 @@ static bool tell(struct monitor_plan *plan, enum monitor_status status, bool aga
 	return news;
 }
 
-/* What it watches may still be starting (M3): soon again. */
+/* The service may still be starting (M3): a failed check does not count, and is repeated soon. */
 static bool is_patient(const struct monitor_plan *plan, ha_time now)
 {
 	return plan->status == MONITOR_OFFLINE && ha_time_before(now, plan->patient_until);

@@ -21,8 +21,8 @@ struct looks {
 	struct resource_look of[RESOURCE_LOOKS_MAX];
 	ha_time due[RESOURCE_LOOKS_MAX];
 	bool good[RESOURCE_LOOKS_MAX]; /* once, since the start */
-	bool asked;		       /* the last check has; else it does not count */
-	uint16_t failures;	       /* before it */
+	bool asked;		       /* the last check asked the agent; else it does not count */
+	uint16_t failures;	       /* the count of the plan before that check */
 };
 
 static const struct resource_config *resource_of(const struct monitor *m)
@@ -69,7 +69,7 @@ static void ask_how(const struct monitor *m, struct job_result *ret)
 
 static void begin(struct monitor *m);
 
-/* Of a bad end nothing follows but that it is said. */
+/* A failure of this check is reported, but causes no recovery. */
 static void count_nothing(struct monitor *m)
 {
 	struct looks *looks = m->keep;

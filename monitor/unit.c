@@ -43,7 +43,7 @@ static int ask_systemd(const char *name, struct unit *unit)
 	return r;
 }
 
-/* While it reads its configuration again it serves. */
+/* A unit that reloads its configuration still serves. */
 static bool is_good(const char *active)
 {
 	return strcmp(active, "active") == 0 || strcmp(active, "reloading") == 0 ||

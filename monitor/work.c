@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Checks whose work may hang in the kernel is done in a child: one at a time for each monitor,
+ * Work of checks that may hang in the kernel is done in a child: one at a time for each monitor,
  * whatever it does. A few processes wait for jobs, for to make one costs more than most checks: the
  * pages of this process are copied one by one when it goes on. Each has a session and process group
  * of its own and a socket for messages. One that hangs is killed, and has ended when nothing of its
@@ -46,11 +46,11 @@ struct child {
 	struct jobs *jobs;
 	LIST_ENTRY(child) link;
 	struct monitor *m; /* whose job it does; NULL: none */
-	ha_time since;	   /* it does that */
+	ha_time since;	   /* when it began that job */
 	bool idle;	   /* waits for the next one */
 	enum child_phase phase;
 	bool remains;	  /* the leader was reaped, its group is not empty */
-	ha_time killed;	  /* then */
+	ha_time killed;	  /* when its leader was reaped */
 	int code, status; /* how the leader ended, as of waitid(2) */
 	pid_t pid;	  /* also its group */
 	int fd;
@@ -63,10 +63,10 @@ struct jobs {
 	LIST_HEAD(children, child) children;
 	sd_event_source *signal;
 	TAILQ_HEAD(queue, monitor) queue; /* wait for a child */
-	sd_event_source *timer;		  /* while some do */
+	sd_event_source *timer;		  /* while the queue is not empty */
 };
 
-/* What it is told. It is a copy of this process, so a pointer means the same there. */
+/* What a child is told. It is a copy of this process, so a pointer means the same there. */
 struct task {
 	const struct monitor *m;
 	const struct job *job;
@@ -75,7 +75,7 @@ struct task {
 
 enum message_kind { MESSAGE_LINE, MESSAGE_RESULT };
 
-/* What it says. */
+/* What a child says. */
 struct message {
 	enum message_kind kind;
 	struct job_result result;
@@ -232,7 +232,7 @@ static void take_result(struct child *child, struct job_result *result)
 	serve_queue(child->jobs);
 }
 
-/* False: there is none, now or ever; errno is 0 if ever. */
+/* False: there is no message; errno is 0 if the child has closed its socket. */
 static bool take_message(struct child *child)
 {
 	struct message message;
@@ -240,7 +240,7 @@ static bool take_message(struct child *child)
 
 	if (n == 0)
 		errno = 0;
-	/* Of a check that was cut it means nothing: the process is being ended. */
+	/* A message of a check that was cut means nothing: the process is being ended. */
 	if (!child->m || child->phase != CHILD_RUNNING || n != (ssize_t)sizeof message)
 		return n > 0;
 	message.line[sizeof message.line - 1] = '\0';
@@ -295,7 +295,7 @@ static int on_signal(sd_event_source *, const struct signalfd_siginfo *, void *u
 
 static int socket_fd; /* in a helper */
 
-/* Of descriptors, as this process was started with it, and what its programs get. */
+/* The limit of descriptors that this process was started with, which its programs get back. */
 static struct rlimit first_limit;
 
 static void restore_descriptor_limit(void)
@@ -513,7 +513,7 @@ void worker_start_job(struct monitor *m, const struct job *job)
 		start_job(m);
 		return;
 	}
-	if (job->begun) /* one does, as long as the last one hangs */
+	if (job->begun) /* counts as begun: the child of the last check still hangs */
 		job->begun(m);
 	if (m->child->phase == CHILD_GIVEN_UP) {
 		worker_timed_out(m, "process %d of an earlier check hangs and cannot be killed",

@@ -160,7 +160,7 @@ static int on_orders(sd_event_source *, int fd, uint32_t events, void *userdata)
 
 /* ---- start ---- */
 
-/* What a resource is checked by without a word in the file. NULL: no memory. */
+/* The monitor that a resource has by itself, without a word in the file. NULL: no memory. */
 static const struct monitor_config *own_check(const struct worker *w, unsigned int resource)
 {
 	struct monitor_config *config = calloc(1, sizeof *config);

@@ -30,7 +30,7 @@ struct monitor_order {
 struct monitor_orders {
 	bool end; /* in good order; the rest means nothing */
 	uint16_t ratio;
-	uint32_t asked; /* for figures, since it is another number; comes back in DONE */
+	uint32_t asked; /* a new number asks for figures; comes back in DONE */
 	struct monitor_order of[MONITOR_CHECKS_MAX]; /* monitor_count() */
 };
 #define MONITOR_ORDERS_SIZE(n) \
@@ -135,8 +135,8 @@ struct monitor {
 
 /* Work that may hang, done in another process. */
 struct job {
-	/* There. Only what the configuration says of the monitor can be used, and nothing may be
-	 * left open. */
+	/* Runs in the child. Only what the configuration says of the monitor can be used, and
+	 * nothing may be left open. */
 	void (*run)(const struct monitor *m, struct job_result *ret);
 	void (*done)(struct monitor *m, const struct job_result *result);
 	void (*line)(struct monitor *m, const char *line); /* of job_say_line(); may be NULL */
@@ -177,8 +177,8 @@ void worker_hurry(struct monitor *m);
 /* A check in progress, not yet ended. */
 bool worker_checking(const struct monitor *m);
 
-/* For worker.c: to what the plan says; and takes down what a check has set up: its child is ended,
- * and waited for by the next check. */
+/* For worker.c. The first sets the timer to what the plan says. The second takes down what a check
+ * has set up: its child is ended, and waited for by the next check. */
 void worker_set_timer(struct monitor *m);
 void worker_clear_check(struct monitor *m);
 

@@ -179,7 +179,7 @@ void probe_step(struct net *net, struct fip *f, ha_time now)
 		f->probes_left = 0;
 		return;
 	}
-	(void)!probe_send(net, f, link, f->state != FIP_HELD); /* one of several */
+	(void)!probe_send(net, f, link, f->state != FIP_HELD); /* one of several probes */
 	f->probes_left--;
 	f->probe_at = ha_time_add(now, f->config.check_ms * USEC_PER_MSEC / PROBES);
 }

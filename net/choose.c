@@ -6,7 +6,7 @@
 #include <net/if.h>
 #include <stdio.h>
 
-/* Where its subnet is, rather where it is already. */
+/* The link that has the subnet of the floating IP; `current` is preferred. */
 static struct net_link *find_subnet(const struct net *net, const struct fip *f,
 				    const struct net_link *current)
 {
@@ -59,7 +59,7 @@ static int find_link(const struct net *net, const struct fip *f, struct net_link
 	return -ENODEV;
 }
 
-/* As the configuration calls it, so that whoever reads a text finds it there. */
+/* Names the link as the configuration does, so that whoever reads a text finds it there. */
 static void name_link(const struct net *net, struct fip *f, const struct net_link *link)
 {
 	const char *wanted = f->config.interface;

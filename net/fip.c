@@ -26,7 +26,7 @@ static void fail(struct net *net, struct fip *f, int error, const char *text)
 	snprintf(net_push(net, f, NET_EVENT_FAILED, error), NET_TEXT_SIZE, "%s", text);
 }
 
-/* Nothing is in its way. */
+/* Nothing is in the way of the address: it waits for net_add(). */
 static void bring_up(struct net *net, struct fip *f)
 {
 	enter(net, f, FIP_ADDING);
@@ -43,7 +43,7 @@ void fip_forget_adding(struct net *net, const struct fip *f)
 	net->n_adding = kept;
 }
 
-/* The address is ours from now on, be it there or away; `r`: it is not. */
+/* The address is ours from now on, be it there or away; unless `r` < 0: the start has failed. */
 static void begun(struct net *net, struct fip *f, int r, ha_time now)
 {
 	char ip[NET_IP_STRLEN];
@@ -98,7 +98,7 @@ static int clear_elsewhere(struct net *net, const struct fip *f, char ret_text[N
 	int r = 0;
 
 	if (net_ip_is_link_local(&f->address.ip) && f->address.ip.family == AF_INET6)
-		return 0; /* one of each link */
+		return 0; /* each link may have the same link-local address */
 	while (r >= 0 &&
 	       (row = table_address_elsewhere(&net->table, f->address.link, &f->address.ip))) {
 		struct net_address copy = *row;
@@ -117,7 +117,7 @@ static int clear_elsewhere(struct net *net, const struct fip *f, char ret_text[N
 	return r;
 }
 
-/* Whether another host has it. */
+/* Whether the link lets us ask if another host has the address. */
 static bool can_ask(const struct net *net, const struct fip *f)
 {
 	const struct net_link *link = table_link(&net->table, f->address.link);
@@ -278,7 +278,7 @@ static ha_time state_deadline(const struct fip *f)
 		at = ha_time_min(at, f->probe_at);
 	if (f->state == FIP_CHECKING)
 		return ha_time_min(at, f->check_end);
-	if (f->away) /* what brings it back makes it dirty, but for time */
+	if (f->away) /* whatever else could bring it back sets `dirty` */
 		return f->put_at.us ? f->put_at : HA_TIME_NEVER;
 	if (f->rival.us)
 		at = ha_time_min(at, f->rival.at);

@@ -9,7 +9,7 @@
 /* DEFEND_INTERVAL of RFC 5227: at most one conflict event and one defence in this time. */
 #define DEFEND_INTERVAL_US (10 * USEC_PER_SEC)
 #define PROBES		   3
-/* While another host has it too, it is asked so often whether it still does, ever more rarely. */
+/* Gaps between questions to a rival, another host that has the address too: they grow. */
 #define RIVAL_LEAST_US	(5 * USEC_PER_MSEC)
 #define RIVAL_MOST_US	USEC_PER_SEC
 #define RIVAL_ANSWER_US (20 * USEC_PER_MSEC)
@@ -27,7 +27,7 @@
 enum fip_state {
 	FIP_IDLE,
 	FIP_CHECKING, /* probes are out, the address is not there yet */
-	FIP_ADDING,   /* ... nor yet, but nothing is in the way: it is added with others */
+	FIP_ADDING,   /* not there yet, but nothing is in the way: it is added with others */
 	FIP_HELD,
 	FIP_ENDING, /* it could not be removed: that is for the next net_fip_stop() */
 };
@@ -35,27 +35,27 @@ enum fip_state {
 /* What a text has room for beside an IPv6 address. */
 #define FIP_NAME_SIZE 32
 
-/* Of net_fip_ask(), whatever the state is. */
+/* A question of net_fip_ask(), in whatever state the floating IP is. */
 struct ask {
 	bool open;
 	bool claims;	   /* by probes */
 	bool disturbed;	   /* something has happened to the link: answers may be lost */
-	unsigned int left; /* questions */
+	unsigned int left; /* questions still to be sent */
 	uint64_t gap_us;
-	ha_time at;			/* the next one, or the end */
+	ha_time at;			/* of the next question, or of the end */
 	char contender[NET_MAC_STRLEN]; /* who probes it too */
 };
 
-/* Another host that has it too (rival.c). */
+/* Another host that has the floating IP too (rival.c). */
 struct rival {
 	uint64_t us; /* between questions to it; 0: there is none */
 	ha_time at;
 	bool asked, heard;
-	ha_time paid; /* so far ahead are the answers to its claims */
+	ha_time paid; /* runs ahead with each announcement against it, to slow them down */
 	ha_time last; /* heard; ZERO: never */
 	uint8_t mac[NET_MAC_SIZE];
 	bool told;    /* it has had its event */
-	bool watched; /* it is asked now and then whether there is one */
+	bool watched; /* the address is asked for now and then, to find a rival */
 };
 
 /* An address that somebody else had put here, and that was taken away. */
@@ -72,12 +72,12 @@ struct fip {
 	struct net_address address; /* .link is 0 while none was chosen */
 	char name[FIP_NAME_SIZE];   /* of the link, for texts, also after its end */
 	int away;		    /* -errno: it is held, but not there; 0: it is there */
-	char why[NET_TEXT_SIZE];    /* of that */
+	char why[NET_TEXT_SIZE];    /* why it is away */
 	uint8_t mac[NET_MAC_SIZE];  /* as announced */
 
 	bool running;	/* the link, when last looked */
 	bool announced; /* at least once since the last doubt */
-	bool half;	/* in one of two forms; the other one follows at once */
+	bool half;	/* announced in one of the two forms of ARP; the other follows at once */
 	bool silent;	/* its next return is not told */
 	unsigned int announce_step;
 	unsigned int probes_left;
@@ -88,7 +88,7 @@ struct fip {
 	ha_time quiet_until;   /* no conflict event before */
 	ha_time added;	       /* last */
 	ha_time put_at;	       /* away: not before; HA_TIME_ZERO: as soon as its place is there */
-	uint64_t wait_us;      /* before that, if it is removed again at once */
+	uint64_t wait_us;      /* the wait before `put_at`; grows while it is removed or refused */
 	unsigned int removals; /* by others, since it was left alone for a while */
 	struct ask ask;
 	struct rival rival;
@@ -103,7 +103,7 @@ struct fip {
 #define FIP_EVENTS_MAX 5
 #define EVENTS_SIZE    ((size_t)FIP_EVENTS_MAX * NET_FIPS_MAX)
 
-/* What is there while a floating IP is. */
+/* The routes and rules that are there while a floating IP is. */
 struct routes {
 	struct net_route *list;
 	uint8_t n;
@@ -117,17 +117,17 @@ struct net {
 	net_guard_fn *guard; /* may be NULL */
 	void *guard_userdata;
 	struct net_table table;
-	bool table_stale;   /* events were lost: take a dump */
+	bool table_stale;   /* netlink messages were lost: take a dump */
 	bool filters_stale; /* the set of addresses changed */
 	bool sources_stale; /* the order of addresses may have changed */
 	ha_time sources_at; /* not looked at before */
-	ha_time retry_at;   /* when to try again what failed for one of the two */
+	ha_time retry_at;   /* when to try a failed dump or change of filters again */
 	bool unfinished;    /* the last dispatch left work */
-	bool claims_wait;   /* ... messages of other hosts, that is */
+	bool claims_wait;   /* messages of other hosts are among that work */
 	bool addresses_changed, links_changed; /* events to be given */
-	int link_back;			       /* it has a carrier again, just now; 0: none */
+	int link_back; /* the link that has just got its carrier back; 0: none */
 
-	ha_time started_at;		       /* the last one */
+	ha_time started_at;		       /* when a floating IP was last started */
 	ha_time watch_at;		       /* next round of questions for rivals */
 	size_t watch_next;		       /* who is first in it */
 	struct removal removals[REMOVALS_MAX]; /* a ring; `n_removals` counts all of them */
@@ -135,7 +135,7 @@ struct net {
 
 	struct fip fips[NET_FIPS_MAX];
 	size_t fips_used;	       /* all beyond are idle */
-	uint16_t adding[NET_FIPS_MAX]; /* those that are, in their order */
+	uint16_t adding[NET_FIPS_MAX]; /* the floating IPs in FIP_ADDING, in their order */
 	size_t n_adding;
 	struct routes routes[NET_FIPS_MAX];
 	struct net_event events[EVENTS_SIZE];
@@ -148,7 +148,7 @@ bool net_has_room(const struct net *net);
 /* Queues an event and returns where its text goes, NET_TEXT_SIZE bytes. */
 char *net_push(struct net *net, const struct fip *f, enum net_event_type type, int error);
 void net_push_asked(struct net *net, const struct fip *f, enum net_asked asked, const char *text);
-/* Takes back those of a floating IP that has stopped. */
+/* Takes back the events of a floating IP that has stopped. */
 void net_drop_events(struct net *net, uint16_t fip);
 
 /* monitor.c: keeps the table. Returns false if more is waiting. */
@@ -171,7 +171,7 @@ bool choose_ignores(const struct net *net, const struct net_fip_config *config,
 /* place.c */
 /* 1: its place is there; 0: it is away, and `why`; -errno: it can never be there. */
 _must_check_ int place_find(struct net *net, struct fip *f);
-/* Adds up to NETLINK_TOGETHER there. ret[i]: -errno and `why`: it is refused. */
+/* Adds up to NETLINK_TOGETHER floating IPs. ret[i]: -errno and `why`: it is refused. */
 void place_begin(struct net *net, struct fip *const *fips, size_t n, int *ret, ha_time now);
 /* Puts a floating IP where it belongs now, if it can be. True: it is there. */
 _must_check_ bool place_keep(struct net *net, struct fip *f, ha_time now);
@@ -183,7 +183,7 @@ _must_check_ int announce_send(struct net *net, const struct fip *f, const struc
 /* What is due goes with that of others, at the latest with announce_flush(). */
 void announce_step(struct net *net, struct fip *f, ha_time now);
 void announce_flush(struct net *net);
-/* Asks who has it. `claims`: as who is about to take it. */
+/* Asks who has the address. `claims`: as who is about to take it. */
 _must_check_ int probe_send(struct net *net, const struct fip *f, const struct net_link *link,
 			    bool claims);
 void probe_restart(struct fip *f, ha_time now);
@@ -198,7 +198,7 @@ uint8_t source_prefix(const struct net_table *t, const struct fip *f);
 void source_look(struct net *net, ha_time now);
 
 /* remove.c */
-/* Takes nothing else along. `current`: the table has seen all messages of the kernel. */
+/* Removes this address and no other. `current`: the table has seen all messages of the kernel. */
 int remove_row(struct net *net, const struct net_address *row, bool current);
 /* Takes one address off one link, whatever its prefix, and verifies it. 0, -errno. */
 _must_check_ int remove_address(struct net *net, int link, const struct net_ip *ip);
@@ -208,7 +208,7 @@ bool rival_heard(struct fip *f, const struct packet_claim *claim, ha_time now);
 bool rival_is_there(const struct fip *f, ha_time now);
 void rival_step(struct net *net, struct fip *f, const struct net_link *link, ha_time now);
 bool rival_is_watched(const struct fip *f);
-/* Asks for some of those that are watched, if it is time. */
+/* Asks for some of the addresses that are watched, if it is time. */
 void rival_watch(struct net *net, ha_time now);
 
 /* ask.c */
@@ -221,18 +221,18 @@ void question_claimed(struct net *net, struct fip *f, const struct packet_claim 
 void question_end(struct net *net, struct fip *f, enum net_asked result, const char *text);
 
 /* route.c */
-/* A copy of what `config` has, instead of what there was. */
+/* Keeps a copy of the routes of `config`, instead of the former ones. */
 _must_check_ int routes_keep(struct net *net, const struct fip *f,
 			     const struct net_fip_config *config);
-/* All of them are there, or none: then -errno and *ret_text. */
+/* Adds all routes and rules, or none: then -errno and *ret_text. */
 _must_check_ int routes_begin(struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE]);
 void routes_end(struct net *net, struct fip *f);
-/* The address was away, and they with it, in one way or the other. */
+/* The address was away, so its routes are gone or lack their source: all are to be put anew. */
 void routes_renew(struct fip *f);
-/* Something has changed: they may be gone; or those that are missing could come back. */
+/* Something has changed: routes may be gone; with `only_missing`, missing ones could come back. */
 void routes_look(struct net *net, bool only_missing);
 void routes_step(struct net *net, struct fip *f, ha_time now);
-/* Removes all that none of those held here has. */
+/* Removes all routes and rules of ours that no floating IP that is held here has. */
 _must_check_ int routes_clean(struct net *net);
 
 /* fip.c */

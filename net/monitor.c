@@ -8,7 +8,7 @@
 /* How many messages are read at once; the rest waits for the next dispatch. */
 #define DRAIN_MAX 64
 
-/* Those that are there, or could be now. */
+/* Marks the floating IPs that are on this link, or could be now. */
 static void mark_link(struct net *net, int link, bool named)
 {
 	for (size_t i = 0; i < net->fips_used; i++) {
@@ -34,7 +34,7 @@ static void mark_subnet(struct net *net, const struct net_address *address)
 	}
 }
 
-/* Returns how many it has. */
+/* Returns how many alternative names the link has. */
 static int take_aliases(struct net_table *table, const struct nlmsghdr *message, int link)
 {
 	const char *name;

@@ -246,7 +246,7 @@ int net_fip_ask(struct net *net, uint16_t fip, const struct net_fip_config *conf
 	return 0;
 }
 
-/* The one that is held by the same configuration. */
+/* The floating IP that is held with this address and this configured interface. */
 static const struct fip *find_held(const struct net *net, const struct net_ip *ip,
 				   const char *interface)
 {

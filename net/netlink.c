@@ -247,8 +247,8 @@ int netlink_address_add(struct netlink *n, const struct net_address *a, bool rep
 	return msg ? netlink_request(n, msg, NULL, NULL) : -ENOMEM;
 }
 
-/* Behind each other into the buffer. Only the last asks for an answer: else the kernel tells what
- * it refuses. Returns the size. */
+/* Writes the requests behind each other into the buffer. Only the last asks for an answer: of the
+ * others the kernel tells only what it refuses. Returns the size. */
 static int write_all(struct netlink *n, const struct net_address *const *addresses, size_t count)
 {
 	size_t size = 0;
@@ -305,7 +305,7 @@ void netlink_address_add_all(struct netlink *n, const struct net_address *const 
 	memset(ret, 0, count * sizeof(*ret));
 	if (size >= 0 && request_all(n, (size_t)size, count, ret) >= 0)
 		return;
-	/* Answers were lost: whoever is there by now says so. */
+	/* One by one; if answers were lost, an address that is there by now gives -EEXIST. */
 	for (size_t i = 0; i < count; i++)
 		ret[i] = netlink_address_add(n, addresses[i], false);
 }

@@ -54,7 +54,7 @@ _must_check_ int netlink_address_delete(struct netlink *n, const struct net_addr
 _must_check_ int netlink_dump_addresses(struct netlink *n, int family, int link, netlink_fn fn,
 					void *arg);
 _must_check_ int netlink_dump_links(struct netlink *n, netlink_fn fn, void *arg);
-/* Hosts that the kernel has talked to. */
+/* Neighbours: hosts that the kernel has talked to. */
 _must_check_ int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *ip);
 _must_check_ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void *arg);
 /* -ENODEV */

@@ -83,7 +83,7 @@ static uint32_t read_conf(struct nlattr *spec, int family, int conf, size_t inde
 	return value;
 }
 
-/* By the kind of its master. */
+/* Whether a link is a port, by the kind of its master. */
 static bool read_port(struct nlattr *info)
 {
 	struct nlattr *kind =
@@ -272,7 +272,7 @@ int netlink_parse_route(const struct nlmsghdr *message, struct net_route *ret)
 	    nlmsg_parse(unconst(message), sizeof body, tb, FRA_PROTOCOL, NULL) < 0)
 		return -EBADMSG;
 	memcpy(&body, nlmsg_data(message), sizeof body);
-	if (r.rule) /* of which it is an attribute */
+	if (r.rule) /* a rule has its protocol as an attribute */
 		body.rtm_protocol = tb[FRA_PROTOCOL] && nla_len(tb[FRA_PROTOCOL]) > 0
 					    ? nla_get_u8(tb[FRA_PROTOCOL])
 					    : 0;

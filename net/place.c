@@ -15,7 +15,7 @@
 #define SAME_US	      (100 * USEC_PER_MSEC)
 #define WAIT_LEAST_US (10 * USEC_PER_MSEC)
 #define WAIT_MOST_US  (60 * USEC_PER_SEC)
-/* Where the kernel refuses it. NetworkManager switches IPv6 off for some 100 ms. */
+/* Longest wait after the kernel refused it. NetworkManager switches IPv6 off for some 100 ms. */
 #define REFUSED_US USEC_PER_SEC
 /* Somebody who removes it more often than this, each within QUIET_US, is told of no more. */
 #define REMOVALS_TOLD 5
@@ -80,7 +80,7 @@ static void note_added(struct net *net, struct fip *f, ha_time now)
 	probe_restart(f, now); /* a watch, for whoever shows up late */
 }
 
-/* `r`: what the kernel said to it. */
+/* `r`: what the kernel answered when the address was added. */
 static int added(struct net *net, struct fip *f, int r, ha_time now)
 {
 	if (r == -EEXIST)
@@ -93,7 +93,7 @@ static int added(struct net *net, struct fip *f, int r, ha_time now)
 	return r;
 }
 
-/* Adds it where `to` says. The guard comes first: it is never there without. */
+/* Adds the address where `to` says. The guard comes first: the address is never unguarded. */
 static int add(struct net *net, struct fip *f, const struct fip *to, ha_time now)
 {
 	struct net_guarded one = {.config = &f->config, .link = to->address.link};
@@ -133,7 +133,7 @@ static void say_back(struct net *net, struct fip *f, int was_away)
 	char ip[NET_IP_STRLEN];
 
 	if (removed && f->silent) {
-		f->announced = true; /* nor is that told */
+		f->announced = true; /* the announcement gets no event either */
 		return;
 	}
 	snprintf(net_push(net, f, NET_EVENT_REPAIRED, 0), NET_TEXT_SIZE, "%s %s %s%s",
@@ -183,7 +183,7 @@ int place_find(struct net *net, struct fip *f)
 	return r == -EINVAL ? r : 0;
 }
 
-/* Guards come first, as above. */
+/* Adds many addresses at once. Guards come first, as in add(). */
 static void add_all(struct net *net, struct fip *const *fips, size_t n, int *ret, ha_time now)
 {
 	const struct net_address *addresses[NETLINK_TOGETHER] = {NULL};
@@ -208,7 +208,7 @@ static void add_all(struct net *net, struct fip *const *fips, size_t n, int *ret
 			ret[i] = added(net, fips[i], answers[told++], now);
 }
 
-/* The same for the routes of the address. */
+/* Adds the routes of an address that was added with result `r`; if they fail, removes it again. */
 static int begin(struct net *net, struct fip *f, int r)
 {
 	char ip[NET_IP_STRLEN];

@@ -9,8 +9,8 @@
 /* A round of questions, and how many are in it: some bytes for each host of the network. */
 #define WATCH_US  (500 * USEC_PER_MSEC)
 #define WATCH_MAX 10
-/* Anybody can claim it without end: the answers to that are this far apart, but for the first ones,
- * since each claim turns clients away from here until it is answered. */
+/* Anybody can claim the address without end: our answers are this far apart, but for the first
+ * ones, since each claim turns clients away from here until it is answered. */
 #define APART_US (250 * USEC_PER_MSEC)
 #define FIRST_US (8 * APART_US)
 /* How long a rival counts after it was last heard. */
@@ -48,7 +48,7 @@ static void ask(struct net *net, struct fip *f, const struct net_link *link, ha_
 	f->rival.at = ha_time_add(now, RIVAL_ANSWER_US);
 }
 
-/* Whatever it announced last, clients come back as soon as it has let go. */
+/* Whatever the rival announced last, clients come back as soon as it has let go. */
 void rival_step(struct net *net, struct fip *f, const struct net_link *link, ha_time now)
 {
 	struct rival *r = &f->rival;
@@ -90,7 +90,7 @@ void rival_watch(struct net *net, ha_time now)
 
 		if (!link || !rival_is_watched(f))
 			continue;
-		(void)!probe_send(net, f, link, false); /* one of many */
+		(void)!probe_send(net, f, link, false); /* one of many questions */
 		asked++;
 	}
 }

@@ -28,7 +28,7 @@ static struct net_prefix prefix_of(const struct net_ip *ip)
 	return prefix;
 }
 
-/* With all that the configuration leaves out. */
+/* The route, with all filled in that the configuration leaves out. */
 static struct net_route complete(const struct net *net, const struct fip *f,
 				 const struct net_route *route)
 {
@@ -87,7 +87,7 @@ static bool is_same(const struct net_route *a, const struct net_route *b)
 	       (!a->rule || strcmp(a->interface, b->interface) == 0);
 }
 
-/* ---- who has it ---- */
+/* ---- which floating IPs have a route ---- */
 
 #define for_each_route(r, net, f)                                                      \
 	for (const struct net_route *r = (net)->routes[(f) - (net)->fips].list,        \
@@ -133,7 +133,8 @@ static int look_at(const struct nlmsghdr *message, void *arg)
 	return 0;
 }
 
-/* A former agent has left it, or it has lost its source together with the address. */
+/* The kernel has this route with our mark: a former agent has left it, or it has lost its source
+ * together with the address. */
 static bool is_ours(struct net *net, const struct net_route *r)
 {
 	struct search search = {.like = *r};
@@ -141,7 +142,7 @@ static bool is_ours(struct net *net, const struct net_route *r)
 	return netlink_dump_routes(&net->netlink, r, look_at, &search) >= 0 && search.found;
 }
 
-/* ---- one of them ---- */
+/* ---- one route or rule ---- */
 
 /* 1: it was not there; 0: it was. `renew`: it may be there in another form. */
 static int put(struct net *net, const struct fip *f, const struct net_route *route, bool renew)
@@ -263,7 +264,7 @@ void routes_look(struct net *net, bool only_missing)
 void routes_step(struct net *net, struct fip *f, ha_time now)
 {
 	const struct net_route *back = NULL, *missing = NULL;
-	const bool known = f->routes_renew && !f->routes_why[0]; /* the address was told of */
+	const bool known = f->routes_renew && !f->routes_why[0]; /* the address had its event */
 	int error = 0;
 
 	if (!f->routes_due || !ha_time_reached(f->routes_at, now))

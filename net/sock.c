@@ -111,7 +111,7 @@ void sock_send_all(struct sock *s, struct sock_letter *letters, size_t n)
 
 		for (int k = 0; k < sent; k++)
 			letters[i++].sent = true;
-		if (sent <= 0) /* this one; the others may have another link */
+		if (sent <= 0) /* only this letter fails; the others may have another link */
 			letters[i++].sent = false;
 	}
 }

@@ -19,7 +19,7 @@ uint8_t source_prefix(const struct net_table *t, const struct fip *f)
 	const struct net_address *own = table_subnet(t, f->address.link, &f->address.ip);
 	const uint8_t bits = net_ip_bits(f->address.ip.family), wanted = f->config.prefix;
 
-	/* One of another length would be a subnet of its own, with a route. A host has none. */
+	/* A prefix of another length would be a subnet of its own, with a route; /32 has none. */
 	if (own && (!wanted || (f->address.ip.family == AF_INET && wanted != bits)))
 		return own->prefix;
 	if (wanted)
@@ -38,7 +38,8 @@ static void mark_ours(const struct net *net, struct net_table *t)
 				t->addresses[i].proto = NET_ADDRESS_PROTO;
 }
 
-/* Before the first own address of its subnet; or of its link, of which only primary ones count. */
+/* Whether `row` stands before the node's first own address of its subnet (`in_subnet`), or else
+ * before the first own primary address of its link. */
 static bool is_before_own(const struct net_table *t, const struct net_address *row, bool in_subnet)
 {
 	bool passed = false;
@@ -75,7 +76,7 @@ static void move_behind(struct net *net, const struct fip *f, const struct net_a
 	if (remove_row(net, row, row->flags & IFA_F_SECONDARY) < 0 ||
 	    netlink_address_add(&net->netlink, &f->address, false) >= 0)
 		(void)remove_row(net, &twin, true);
-	/* else the next look makes of it what it should be */
+	/* else the twin stays for the next look */
 }
 
 static const struct net_address *find(const struct net_table *t, const struct fip *f, bool shaped)
@@ -122,8 +123,8 @@ void source_look(struct net *net, ha_time now)
 		return;
 	}
 	mark_ours(net, &t);
-	/* When a primary one goes the next of its subnet takes its place: by then that is no other
-	 * of ours. */
+	/* Secondary addresses first: when a primary one goes, the next of its subnet takes its
+	 * place, and by then that is none of ours. */
 	for (int pass = 0; pass < 2; pass++)
 		for (size_t i = 0; i < net->fips_used && left > 0; i++)
 			if (net->fips[i].state == FIP_HELD &&

@@ -29,7 +29,7 @@ static enum net_stray judge(const struct net *net, const struct net_address *row
 	if (link == home)
 		return NET_STRAY_FOUND;
 	if (row->ip.family == AF_INET6 && net_ip_is_link_local(&row->ip))
-		return NET_STRAY_NONE; /* one of each link */
+		return NET_STRAY_NONE; /* each link may have the same link-local address */
 	if (choose_ignores(net, config, link))
 		return NET_STRAY_QUIET;
 	return table_is_lone(&net->table, row) ? NET_STRAY_LONE : NET_STRAY_FOUND;

@@ -165,7 +165,7 @@ unsigned int data_version(const struct data *data)
 	return (unsigned int)strtoul(text, NULL, 10);
 }
 
-/* The control file begins with it, in the byte order of the machine. */
+/* The control file begins with the system identifier, in the byte order of the machine. */
 uint64_t data_identity(const struct data *data)
 {
 	char path[PATH_MAX], start[sizeof(uint64_t) + 1];

@@ -42,11 +42,11 @@ struct data {
 int data_note_parse(const char *text, struct data_note *ret);
 /* Reads the note, and holds it against the directory. */
 void data_look(struct data *data);
-/* They were whole, and are gone or others since. */
+/* The data were whole, and have been removed or replaced since. */
 bool data_is_replaced(const struct data *data);
-/* Who had all that this copy has may not be the other one now: then it is ahead. */
+/* Names the node of the other copy. If the note names another node, this copy counts as ahead. */
 void data_meet(struct data *data, const char *other);
-/* On disk when it returns. In the place of the former one, so that a full disk takes it. */
+/* Writes the note, which is on disk then. It overwrites the former one, so a full disk takes it. */
 _must_check_ int data_mark(struct data *data, enum data_state state);
 
 /* The major version of PostgreSQL that made them; 0: there are no data. */
@@ -57,7 +57,7 @@ uint64_t data_identity(const struct data *data);
 bool data_is_empty(const struct data *data);
 /* More than initdb makes. */
 bool data_has_databases(const struct data *data);
-/* The newest one that it knows of. */
+/* The newest timeline that the data know of. */
 uint32_t data_timeline(const struct data *data);
 /* Where `timeline` ends, by the history file of a later one; 0: it is none of its ancestors. */
 uint64_t data_history_end(const char *history, uint32_t timeline);
@@ -65,7 +65,7 @@ uint64_t data_history_end(const char *history, uint32_t timeline);
 
 /* Whoever starts a server on these data gets one that writes nothing. */
 _must_check_ int data_make_standby(const struct data *data);
-/* Gives them another name, which `ret` says. */
+/* Gives the data directory another name, which `ret` says. */
 _must_check_ int data_put_aside(const struct data *data, char ret[static PATH_MAX]);
 /* Leaves an empty directory, or none. */
 _must_check_ int data_remove(const struct data *data);

@@ -65,7 +65,7 @@ static uint64_t number(const PGresult *result, int column)
 
 /* ---- with the server of this node ---- */
 
-/* The stop command of its unit would hit the server that we start next. */
+/* If a unit of systemd ran the former server, its stop command would hit the one we start next. */
 static void wait_for_unit(const char *cgroup)
 {
 	ha_time end = ha_time_add(clock_boot(), UNIT_US);
@@ -105,7 +105,7 @@ static int promote(PGconn *conn)
 						     : fail(PQerrorMessage(conn), "not promoted");
 }
 
-/* It may read all files of the data, as any standby. The server never sees the secret itself. */
+/* The role may read all data files, as any standby. The server never sees the secret itself. */
 static int make_role(PGconn *conn)
 {
 	const char *verifier =
@@ -181,7 +181,7 @@ enum job_verdict job_verdict_of(const struct comparison *c)
 	return c->seen.own < c->their_start ? VERDICT_COPY : VERDICT_STREAM;
 }
 
-/* As for replication: clients may have taken all other connections. */
+/* Connects as for replication: clients may have taken all other connections. */
 static PGconn *connect_other(const char *address)
 {
 	char words[PATH_MAX];
@@ -312,7 +312,7 @@ static int run_rewind(void)
 	return become("pg_rewind", words, sizeof words / sizeof *words);
 }
 
-/* Its stream of the log has another name: it is no standby that commits could count on. */
+/* pg_basebackup streams under another name: it is no standby that commits could count on. */
 static int run_copy(void)
 {
 	char source[PATH_MAX];

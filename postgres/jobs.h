@@ -10,7 +10,7 @@
 enum job_kind {
 	JOB_NONE,
 	JOB_CLEAR,   /* stops a server that somebody else has started on these data */
-	JOB_PROMOTE, /* tells the standby of this node so */
+	JOB_PROMOTE, /* tells the standby of this node to become the primary */
 	JOB_ROLE,    /* lets the other copy connect to this primary */
 	JOB_PROOF,   /* ends when no commit can go without the standby any more (rule U22) */
 	JOB_COMPARE, /* this copy with the other one (rule U24) */
@@ -62,7 +62,7 @@ _must_check_ int job_init(struct job *job);
 /* The arguments are copied with the process. */
 void job_start(struct job *job, enum job_kind kind, const struct place *place,
 	       const struct postgres_leave *leave, const struct seen *seen);
-/* Of one that has just ended its kind, and whether it was `good`; else JOB_NONE. */
+/* The kind of a job that has just ended, and whether it was `good`; else JOB_NONE. */
 enum job_kind job_serve(struct job *job, bool *ret_good);
 /* Ends it, and waits for that. */
 void job_cancel(struct job *job);

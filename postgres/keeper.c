@@ -27,7 +27,7 @@
 #define CALM_US	     (100 * USEC_PER_MSEC)
 #define HURRY_US     (3 * USEC_PER_SEC)	   /* for so long after a change the next one is expected */
 #define SILENT_US    (30 * USEC_PER_SEC)   /* a server that answers nothing for so long hangs */
-#define STREAM_US    (3 * USEC_PER_SEC)	   /* for a standby to begin that */
+#define STREAM_US    (3 * USEC_PER_SEC)	   /* for a standby to begin to stream */
 #define STEADY_US    (300 * USEC_PER_MSEC) /* a stream that is refused is there for a moment, too */
 #define TELL_US	     (5 * USEC_PER_SEC)	   /* what fails for less is no problem yet */
 #define PAUSE_MAX_US (60 * USEC_PER_SEC)
@@ -49,7 +49,7 @@ struct keeper {
 	struct job job;
 	enum role role;
 	bool ends;
-	ha_time changed; /* its role, or that of the other one */
+	ha_time changed; /* when its role, or that of the other copy, last changed */
 
 	int listener, clients[CLIENTS_MAX];
 	int agent, orderer; /* among the clients; -1: none */
@@ -62,8 +62,8 @@ struct keeper {
 	struct retry starts, jobs, files;
 	/* of a standby */
 	char source[INET6_ADDRSTRLEN]; /* that it streams from; "": none */
-	ha_time streamed;	       /* it was told to, or seen to */
-	ha_time dry;		       /* it was seen without a stream */
+	ha_time streamed;	       /* when it was last told to stream, or seen to */
+	ha_time dry;		       /* when it was last seen without a stream */
 	enum job_verdict repair;       /* to be done when the server has ended */
 	bool same;		       /* as VERDICT_SAME */
 	/* of a primary */
@@ -185,7 +185,7 @@ static void start_server(struct keeper *k)
 		retry_later(&k->starts, k->server.process.end.text);
 }
 
-/* What it has left would keep the next one from starting. */
+/* Processes that the server has left would keep the next one from starting. */
 static void end_the_rest(struct keeper *k)
 {
 	job_cancel(&k->job);
@@ -227,7 +227,7 @@ static void look_at_server(struct keeper *k)
 		on_server_ended(k);
 	if (!runs(k) || k->server.signal)
 		return;
-	/* it would confirm what it writes to files without a name */
+	/* the server would confirm what it writes to files that were deleted */
 	if (data_is_replaced(k->data)) {
 		log_err("its data were removed or replaced while PostgreSQL ran, which is stopped");
 		data_look(k->data);
@@ -309,7 +309,7 @@ static void on_repaired(struct keeper *k, enum job_kind kind)
 	k->starts = (struct retry){0};
 }
 
-/* It is compared anew before it streams again: the primary may have other data by then. */
+/* A copy is compared anew before it streams again: the primary may have other data by then. */
 static void watch_stream(struct keeper *k)
 {
 	const struct seen *seen = &k->prober.seen;

@@ -36,7 +36,7 @@ static int fail(const char *what, const char *why)
 	return DISK_FAILED;
 }
 
-/* The one around it is root's, so that its user can put nothing in the place of either. */
+/* The outer folder is root's, so that the server's user can replace neither of the two. */
 static int make_folder(struct place *place, const char *run, const struct passwd *user)
 {
 	char outer[PATH_MAX];
@@ -97,7 +97,7 @@ static int start(char **argv, const char *run, const char *name)
 	return keeper_main(&place, listener);
 }
 
-/* The agent ends it when its time is over. */
+/* Gives the keeper an order and waits for the answer: the agent ends us when the time is over. */
 static int order(char **argv, const char *run, const char *name)
 {
 	_cleanup_close_ int fd = postgres_connect(run, name);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "postgres/primary.h"
 
-/* For the former primary to start as a standby. */
+/* How long a new primary waits for the former one to start as a standby. */
 #define FOLLOW_US USEC_PER_SEC
 /* A server that is dying loses its standby first, which then must not count as old. */
 #define GAP_US (250 * USEC_PER_MSEC)

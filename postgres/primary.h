@@ -28,7 +28,7 @@ struct primary_facts {
 struct primary {
 	bool waits;    /* commits are to wait for the standby */
 	bool in_sync;  /* which has all that was acknowledged */
-	bool allowed;  /* the cluster knows that it may not have */
+	bool allowed;  /* the cluster knows that the standby may lack some of it */
 	bool followed; /* it has the beginning of this timeline */
 	bool good;     /* it takes what is written */
 	/* private */
@@ -44,7 +44,7 @@ void primary_begin(struct primary *p, bool with, ha_time now);
 void primary_look(struct primary *p, const struct primary_facts *facts);
 /* The standby is another one now. */
 void primary_forget(struct primary *p);
-/* The cluster has agreed to the newest report. False: that is void. */
+/* Whether the cluster's leave to go on alone counts: it is void while the standby is in sync. */
 bool primary_may_go_on(const struct primary *p);
 void primary_go_on(struct primary *p);
 

@@ -7,7 +7,7 @@
 
 #define REFUSED_US USEC_PER_SEC
 
-/* It has asked for the rest of a record, and got none: newer servers wait for that, "streaming". */
+/* The standby has asked for the rest of a record and got none: newer servers wait, "streaming". */
 #define IN_VAIN \
 	"(receive_start_lsn > pg_last_wal_replay_lsn() AND flushed_lsn <= receive_start_lsn)"
 
@@ -27,7 +27,7 @@ static const char question[] =
 	"CASE WHEN r THEN pg_is_wal_replay_paused() END FROM pg_is_in_recovery() r";
 enum { AT_END, STANDBY, OWN, THEIRS, WAITS, DURABLE, PAUSED, COLUMNS };
 
-/* Whatever people have set for all sessions. */
+/* These overrule whatever people have set for all sessions. */
 static const char options[] =
 	"-c search_path=pg_catalog -c log_statement=none -c log_min_duration_statement=-1 "
 	"-c statement_timeout=0 -c default_transaction_read_only=off "

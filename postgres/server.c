@@ -13,9 +13,9 @@
 
 #define FILE_MAX (16 << 20)
 #define ASK_US	 (20 * USEC_PER_SEC)
+#define EDIT_S	 2 /* who writes a file in place is done by then */
 /* From a shutdown in good order to an immediate one, which loses nothing that was acknowledged;
  * from there to SIGKILL. */
-#define EDIT_S	 2 /* who writes a file in place is done by then */
 #define PRESS_US (5 * USEC_PER_SEC)
 #define BEGIN	 "# Holdfast writes the next lines\n"
 #define END	 "# End of the lines of Holdfast\n"
@@ -32,7 +32,7 @@ int server_program(unsigned int version, const char *name, char ret[static PATH_
 	return access(ret, X_OK) < 0 ? -ENOENT : 0;
 }
 
-/* Debian keeps it apart from the data, by version and name. */
+/* Debian keeps postgresql.conf apart from the data, by version and name. */
 static void find_config(const struct place *place, char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "/etc/postgresql/%u%s/postgresql.conf",
@@ -213,7 +213,7 @@ static void make_command(const struct place *place, const char *ask, struct comm
 	memcpy(ret->argv, argv, sizeof argv);
 }
 
-/* As people have set it. "": the server finds that wrong, and will say so when it is started. */
+/* A setting as people have it. "": the server finds their file wrong, and says so at its start. */
 static void ask_setting(const struct place *place, const char *name, char ret[static PATH_MAX])
 {
 	struct proc_output output = {.data = ret, .size = PATH_MAX - 1, .errors_lost = true};
@@ -231,7 +231,7 @@ static void ask_setting(const struct place *place, const char *name, char ret[st
 	ret[strcspn(ret, "\n")] = '\0';
 }
 
-/* Nobody checks it: channel binding needs any one. */
+/* Nobody checks the certificate: channel binding only needs that there is one. */
 int server_find_certificate(struct server *server, const struct place *place)
 {
 	char ssl[PATH_MAX], key[PATH_MAX], certificate[PATH_MAX];
@@ -267,7 +267,7 @@ int server_find_certificate(struct server *server, const struct place *place)
 		       : -ENOPKG;
 }
 
-/* Without its keeper nobody would know what it does: so it ends with him, and ends all others. */
+/* Without its keeper nobody would know what the server does: so it quits when he ends. */
 static int become_server(int, char **argv)
 {
 	(void)prctl(PR_SET_PDEATHSIG, SIGQUIT);
@@ -341,7 +341,7 @@ static int compare_lines(const void *a, const void *b)
 	return strcmp(a, b);
 }
 
-/* Of both nodes, since the file may be copied with the data; in an order that stays. */
+/* Lines of pg_hba.conf for both nodes, since it may be copied with the data; in a fixed order. */
 static char *let_in(const struct place *place, const struct postgres_leave *leave, const char *text)
 {
 	struct postgres_leave sorted = *leave;
@@ -375,7 +375,7 @@ static char *drop_ours(const struct place *, const struct postgres_leave *, cons
 	return ret;
 }
 
-/* Else Debian starts a server of its own at the next boot. */
+/* start.conf gets "manual": else Debian starts a server of its own at the next boot. */
 static char *no_autostart(const struct place *, const struct postgres_leave *, const char *text)
 {
 	bool automatic = strncmp(text, "auto", 4) == 0 || strstr(text, "\nauto");

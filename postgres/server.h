@@ -51,14 +51,15 @@ _must_check_ int server_keep_secret(const struct place *place, const struct post
 /* Lets the other copy in, and takes out of the files of people what would overrule us. -errno. */
 _must_check_ int server_prepare(struct server *server, const struct place *place,
 				const struct postgres_leave *leave);
-/* Since then, as by a tool that writes the whole file; and that is over. */
+/* pg_hba.conf was changed since server_prepare(), as by a tool that writes the whole file, and has
+ * been left alone for a moment. */
 bool server_hba_was_edited(const struct server *server);
 /* pg_hba.conf with `lines` in the place of our former ones, before all others. NULL: no memory. */
 char *server_put_block(const char *text, const char *lines);
 
-/* Before a start: makes one if people have not set TLS up. -errno. */
+/* Before a start: makes a certificate if people have not set TLS up. -errno. */
 _must_check_ int server_find_certificate(struct server *server, const struct place *place);
-/* As a standby. A failure is an end like others. */
+/* Starts the server as a standby. A failure is an end like others. */
 void server_start(struct server *server, const struct place *place);
 /* `urgent`: without a checkpoint, and without waiting for the standby. */
 void server_stop(struct server *server, bool urgent);

@@ -52,7 +52,7 @@ static bool find_cgroup(const char *process, char path[static PATH_MAX])
 	return found;
 }
 
-/* That of a process. */
+/* Opens the cgroup of a process. */
 static int open_of(const char *process)
 {
 	char point[PATH_MAX], top[PATH_MAX], own[PATH_MAX], path[LINE_SIZE];
@@ -87,8 +87,8 @@ static int open_folder(int at, const char *name)
 	return fd < 0 ? -errno : fd;
 }
 
-/* Filters of system calls refuse the one of cgroup_fork(), for they cannot see its arguments: those
- * of containers, and of RestrictNamespaces= in units. Where it is allowed, none are wrong ones. */
+/* Filters of system calls refuse clone3(), for they cannot see its arguments: those of containers,
+ * and of RestrictNamespaces= in units. Where it is allowed, a call without any gives EINVAL. */
 static bool can_fork(void)
 {
 	return syscall(SYS_clone3, NULL, 0) >= 0 || errno == EINVAL;
@@ -265,7 +265,7 @@ void cgroup_remove(int home, const char *name)
 
 /* ---- what a former agent has left elsewhere ---- */
 
-/* What they start meanwhile is found in the next round. */
+/* Moves the processes of a cgroup to ours. What they start meanwhile is found in the next round. */
 static void bring(int home, int from, const char *name)
 {
 	_cleanup_close_ int folder = make(home, name);
@@ -283,7 +283,7 @@ static void bring(int home, int from, const char *name)
 	cgroup_remove(from, name);
 }
 
-/* By whatever mount they were opened. */
+/* The same cgroup, by whatever mount each was opened. */
 static bool is_same(int a, int b)
 {
 	struct stat st[2];
@@ -303,8 +303,8 @@ static void bring_all(int home, DIR *former)
 	(void)rmdir(path);
 }
 
-/* One that was started in another way, by hand and not by systemd, had its folder below another
- * cgroup: what runs there comes into ours. */
+/* An agent that was started in another way, by hand and not by systemd, had its folder below
+ * another cgroup: what runs there comes into ours. */
 static void bring_along(int home, const char *run_directory)
 {
 	char link[LINE_SIZE], path[PATH_MAX];

@@ -23,7 +23,7 @@ void cgroup_home_close(int home);
 
 /* A new process in it, which is made if need be: what fork() returns, or -errno. */
 _must_check_ pid_t cgroup_fork(int home, const char *name);
-/* To be polled for POLLPRI, which ends with the next question. -errno: there is no such cgroup. */
+/* A descriptor to poll for POLLPRI, which cgroup_is_used() clears. -errno: no such cgroup. */
 _must_check_ int cgroup_events(int home, const char *name);
 /* Whether a process is left, by cgroup_events(). */
 bool cgroup_is_used(int events);

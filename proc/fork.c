@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* proc_fork(): a child that runs a function of this program, with a socket to its parent. */
 #include "include/proc.h"
 
 #include <errno.h>

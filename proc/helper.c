@@ -168,7 +168,7 @@ static void process_add(struct helper *h, struct process *p)
 	h->processes = p;
 }
 
-/* Without memory for it all goes to the journal. */
+/* Keeps the program's standard error, to find a reason in it. No memory: it goes to the journal. */
 static void listen_to(struct process *p, const struct proc_program *program)
 {
 	if (!program->mark)
@@ -233,8 +233,8 @@ static void note_members(const struct helper *h, struct process *p)
 	}
 }
 
-/* The cgroup of the process is empty, but not all have ended: su(1) opens a session, which has
- * another one. */
+/* The cgroup is empty, but not all of its processes have ended: su(1) opens a session, which has
+ * another cgroup. */
 static bool has_moved(const struct process *p)
 {
 	for (unsigned int i = 0; i < p->n_members; i++) {

@@ -87,8 +87,8 @@ static pid_t start(const struct proc_watch *watch, const struct proc_program *pr
 	pid_t parent = getpid(), pid;
 
 	/*
-	 * To look up a user takes more of the C library than borrowed memory allows. Else nothing
-	 * is copied, which is most of what it costs to start a small program.
+	 * vfork() copies nothing, which is most of what it costs to start a small program. But to
+	 * look up a user takes more of the C library than its borrowed memory allows.
 	 */
 	if (program->in_our_group && !program->user && !program->secrets && !program->here)
 		pid = vfork(); /* NOLINT(clang-analyzer-security.insecureAPI.vfork) */

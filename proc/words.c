@@ -35,7 +35,7 @@ void words_limit(int fd, bool last)
 		return; /* it is freed with its last writer */
 }
 
-/* The journal may be slow. Its parent ends at once, so nobody has to wait for it. */
+/* The journal may be slow, so a grandchild writes to it: nobody has to wait for that one. */
 static void hand_on(const char *name, const char *text, size_t n)
 {
 	char identifier[64];

@@ -59,7 +59,7 @@ static void check(const struct config *config, uint16_t index, struct config_rep
 	}
 }
 
-/* Why they would be lost; false: they would not. */
+/* Whether a failover would lose the connections, and why. */
 static bool is_idle(char ret_why[static PROC_TEXT_SIZE])
 {
 	char path[PATH_MAX];
@@ -78,7 +78,7 @@ static bool is_idle(char ret_why[static PROC_TEXT_SIZE])
 	return watch.end.how == PROC_EXITED && watch.end.code != 0;
 }
 
-/* On this node; the monitor of the manual page does so on all of them, always. */
+/* Checks this node, once; the monitor of the manual page checks all nodes, all the time. */
 static void inspect(const struct config *config, struct config_report *report)
 {
 	char why[PROC_TEXT_SIZE];

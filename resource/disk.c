@@ -16,7 +16,7 @@
 #include <string.h>
 
 #define LOOK_S	   10
-#define OWNER_S	   1 /* whoever may have lost the disk to another node */
+#define OWNER_S	   1 /* between looks with a reservation: another node may have taken the disk */
 #define READ_S	   60
 #define TEST_US	   (10 * USEC_PER_SEC)
 #define LOOK_LIMIT 20
@@ -131,7 +131,7 @@ static void check_names(const struct config *config, const struct resource_confi
 					     config->nodes[k].name, config->nodes[i].name);
 }
 
-/* "/dev/GROUP/" of two logical volumes. */
+/* Both are logical volumes of one volume group, "/dev/GROUP/". */
 static bool share_disks(const struct disk_own *a, const struct disk_own *b)
 {
 	size_t n = a->lvm && b->lvm ? strcspn(a->device + 5, "/") : 0;
@@ -139,7 +139,7 @@ static bool share_disks(const struct disk_own *a, const struct disk_own *b)
 	return n && a->device[5 + n] && strncmp(a->device, b->device, 5 + n + 1) == 0;
 }
 
-/* What a node needs at any time. */
+/* A mount point must not hide a folder that the node needs at any time. */
 static void check_hidden(const struct config *config, const struct resource_config *r,
 			 struct config_report *report)
 {
@@ -236,7 +236,7 @@ static bool lets_go(const struct resource_config *r)
 	return own->reservation || on_volume(own);
 }
 
-/* A node that does not reach the device. A logical volume shows only where it is active. */
+/* A node needs the device; but not a logical volume, which shows only where it is active. */
 static bool need(const struct resource_config *r, unsigned int i,
 		 char ret[static RESOURCE_NEED_SIZE])
 {
@@ -282,7 +282,7 @@ static void add_order(struct env_builder *b, const struct config *config,
 		env_add(b, "urgent=true");
 	if (!context->priority)
 		env_add(b, "guest=true");
-	/* they have no power, or had none since: what they have mounted they write to no more */
+	/* these nodes have no power, or had none since: they write no more to what they mounted */
 	add_nodes(b, "off", config, context->off);
 	if (!((const struct disk_own *)order->own)->reservation)
 		return;
@@ -335,7 +335,7 @@ static bool objects(char **argv, char ret_why[static PROC_TEXT_SIZE])
 	return watch.end.how == PROC_EXITED && watch.end.code == DISK_FAILED;
 }
 
-/* Before a failover needs it. */
+/* Tests whether the disks can be reserved, before a failover needs that. */
 static void test_reservation(const struct config *config, const struct resource_config *r,
 			     struct config_report *report)
 {
@@ -345,7 +345,7 @@ static void test_reservation(const struct config *config, const struct resource_
 		config_warning(report, CONFIG_RESOURCE, r, "reservation: %s", why);
 }
 
-/* The program of the quorum disk is that of these disks. */
+/* Here, since the program of the quorum disk is holdfast-disk, too. */
 void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 				struct config_report *report)
 {

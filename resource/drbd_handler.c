@@ -9,10 +9,10 @@
 #include <string.h>
 
 #define FILE_MAX ((size_t)1 << 20)
-/* Each takes half a second or more; `ping-int` of DRBD is 10 s by default. */
+/* Advised start_retries: each takes 0.5 s or more, and `ping-int` of DRBD is 10 s by default. */
 #define RETRIES 20
 
-/* Whether a line that is no comment calls it. */
+/* Whether a line of this file that is no comment calls crm-fence-peer. */
 static bool calls_pacemaker(const char *path)
 {
 	_cleanup_free_ char *text = NULL;

@@ -251,7 +251,7 @@ static void free_routes(void *field)
 	*(struct net_route **)field = NULL;
 }
 
-/* The address may stand behind them in the file. */
+/* Not checked while they are parsed: the address may stand behind the routes in the file. */
 static void check_routes(const struct config_slot *slot, struct config_report *report)
 {
 	const struct net_fip_config *fip = ((const struct resource_config *)slot->object)->fip;
@@ -370,8 +370,8 @@ static int start(const struct resource_order *order)
 	struct net_fip_config fip = *(const struct net_fip_config *)order->own;
 	int r;
 
-	/* Where the kernel does not cut it off. Whole seconds, and never shorter than the lease
-	 * that it is held by. */
+	/* The address expires by itself, for where the kernel does not cut it off. Whole seconds,
+	 * and never shorter than the lease that it is held by. */
 	fip.lifetime_s = (uint32_t)(host->config->timing.lease_us / USEC_PER_SEC) + 2;
 	r = net_fip_start(host->net, order->number, &fip, order->proven, clock_boot());
 	return r < 0 ? r : 0;
@@ -393,7 +393,8 @@ static int stop(const struct resource_order *order)
 	return RESOURCE_DONE;
 }
 
-/* What it depends on was to bring its interface: it has failed. Else it waits for that (G16). */
+/* The start fails if the resources that the address depends on have not brought its interface. An
+ * address that depends on none waits for the interface (G16). */
 static bool misses_place(const struct resource_order *order)
 {
 	const struct resource_host *host = resources_host(order->resources);
@@ -431,7 +432,7 @@ static void renew(const struct resource_order *order)
 			    order->config->name, strerror(-r));
 }
 
-/* The kernel has kept it, and it is looked after again; or it is all the time. */
+/* Looks after an address again that the kernel has kept. -EALREADY: that has never stopped. */
 static int look(const struct resource_order *order)
 {
 	int r = start(order);

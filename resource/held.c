@@ -58,7 +58,7 @@ bool held_is_marked(int fd, const char *resource)
 	return faccessat(fd, resource, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || errno != ENOENT;
 }
 
-/* No resource has such a name. */
+/* The file of an instance is "@NAME": no resource has such a name. */
 #define INSTANCE_SIZE (1 + 256)
 
 static void name_instance(const char *resource, char ret[static INSTANCE_SIZE])

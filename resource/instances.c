@@ -12,14 +12,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TEND_US (500 * USEC_PER_MSEC) /* at the earliest; else when the second is over */
+#define TEND_US (500 * USEC_PER_MSEC) /* from one tending to the next, at least */
 
 static struct service *service_of(struct resources *r, uint16_t index)
 {
 	return &r->services[r->runs[index].number];
 }
 
-/* Before it begins, and when it has ended: the next agent goes on from there. */
+/* Written before a step begins, and when it has ended: the next agent goes on from there. */
 static int write_mark(struct resources *r, uint16_t index)
 {
 	struct service *s = service_of(r, index);
@@ -62,7 +62,7 @@ static void begin(struct resources *r, uint16_t index, enum instance_step step)
 	order.context.urgent = s->instance.order && s->urgent;
 	order.context.alone = step == INSTANCE_PROMOTE && s->alone;
 	order.context.force = step == INSTANCE_PROMOTE && s->force;
-	/* of a promotion that no successor knows of, nobody would be told */
+	/* no promotion without its mark: the next agent would not know of it */
 	if (write_mark(r, index) < 0 && step == INSTANCE_PROMOTE)
 		instances_done(r, index, RESOURCE_RESULT_FAILED,
 			       "cannot write a note about it to the run directory");
@@ -129,7 +129,7 @@ static void tend(struct resources *r, uint16_t index, const struct instance_fact
 	(void)snprintf(s->waits, sizeof s->waits, "cannot run " OCF_ROLES_PROGRAM);
 }
 
-/* Nothing waits for that. */
+/* Kills a tending that is under way: nothing is to wait for it. */
 static void end_tending(struct resources *r, uint16_t index)
 {
 	if ((r->runs[index].operation & OPERATION_TEND) == OPERATION_TEND)
@@ -210,7 +210,7 @@ void instances_lost(struct resources *r, uint16_t index, const char *text)
 	settle(r, index);
 }
 
-/* No answer in time counts the second time. One that was ended for an order says nothing. */
+/* A second time-out in a row is a failure. A tending that was ended for an order says nothing. */
 void instances_tended(struct resources *r, uint16_t index, const struct proc_end *end,
 		      const char *text)
 {

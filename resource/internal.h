@@ -8,8 +8,8 @@
 #include "include/instance.h"
 #include "resource/types.h"
 
-/* What the core has not ordered: its numbers leave these bits. A question whether something runs;
- * work on an instance (rule G40). */
+/* Operations that the core has not ordered have these bits, which its own numbers never have: a
+ * question whether something runs; work on an instance (rule G40). */
 #define OPERATION_LOOK	   0x80000000u
 #define OPERATION_INSTANCE 0x40000000u
 #define OPERATION_TEND	   (OPERATION_LOOK | OPERATION_INSTANCE) /* rule G48 */
@@ -29,7 +29,7 @@ struct run {
 struct service {
 	struct instance instance;
 	uint32_t operation; /* of the core's order */
-	uint8_t cause;	    /* of that, */
+	uint8_t cause;	    /* of that order, as are these: */
 	bool urgent, alone, force;
 	uint8_t mark;		    /* as it was written down */
 	bool told, up;		    /* what the core was told, if it was told anything */

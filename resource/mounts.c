@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* All others are of one machine, or are held by their own resource. */
+/* Types that machines share. All others are of one machine, or are held by their own resource. */
 static const char *const shared[] = {"nfs",  "nfs4",	 "cifs",   "smb3",     "smbfs", "ceph",
 				     "gfs2", "ocfs2",	 "9p",	   "virtiofs", "afs",	"glusterfs",
 				     "gpfs", "orangefs", "beegfs", "lustre",   "coda",	"pvfs2"};
-/* Of file systems by programs, these are known to show nothing that others have. */
+/* FUSE file systems that are known to show nothing that other machines have. */
 static const char *const local[] = {"fuse.lxcfs", "fuse.portal", "fuse.gvfsd-fuse", "fuse.snapfuse",
 				    "fuse.squashfuse"};
 

@@ -49,7 +49,7 @@ struct ocf_own {
  * which agents answer otherwise. NULL on -ENOMEM. Freed by exec_env_free(). */
 char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
 		   const struct resource_look *look, char **base);
-/* Its secrets as proc_program wants them; alike. */
+/* The resource's secrets as proc_program wants them; allocated and freed in the same way. */
 char **ocf_secrets_new(const struct resource_config *resource);
 
 /* One action of an agent, ready to be run. */

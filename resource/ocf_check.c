@@ -146,8 +146,8 @@ static void check_resource(const struct check *check)
 	check_limit(check, "start_timeout", r->start_timeout_us, check->meta->start_s);
 	check_limit(check, "stop_timeout", r->stop_timeout_us, check->meta->stop_s);
 	check_monitor(check);
-	/* It would say the same again; and most need to be root. Those for all nodes would miss
-	 * their cluster. */
+	/* Not after a warning, which the agent would only repeat; most agents need root; and those
+	 * for all nodes would miss their cluster. */
 	if (check->meta->validates && !r->everywhere && before == check->report->n &&
 	    geteuid() == 0)
 		validate(check);
@@ -169,7 +169,7 @@ void ocf_inspect(const struct config *config, struct config_report *report)
 		struct check check = {first, meta, report};
 		int r;
 
-		/* one that is not here was named already */
+		/* an agent that is not installed was reported already */
 		if (done[i] || !*agent_of(first) || ocf_path(agent_of(first), path) < 0 ||
 		    access(path, X_OK) < 0)
 			continue;

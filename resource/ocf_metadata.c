@@ -46,7 +46,7 @@ static void on_parameter(struct xml *xml, const char **attributes)
 	}
 }
 
-/* One that is promoted, or stopped, is not looked at. */
+/* Monitor actions for the roles "promoted" and "stopped" are not used. */
 static bool is_started(const char *role)
 {
 	static const char *const roles[] = {"Started", "Unpromoted", "Slave"};
@@ -89,7 +89,7 @@ static void on_monitor(struct ocf_metadata *meta, const char **attributes)
 	    (depth && parse_u64(depth, 0, UINT8_MAX, &level) < 0))
 		return;
 	look.depth = (uint8_t)level;
-	/* those without a role are meant for what has none */
+	/* actions without a role are preferred: they are for a resource that has none */
 	if (by_role != meta->by_role && meta->n_looks > 0 && by_role)
 		return;
 	if (by_role != meta->by_role)

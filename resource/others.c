@@ -21,10 +21,10 @@ struct others {
 	struct resources *resources;
 	sd_event_source *disks, *round;
 	bool waits;		      /* for another disk to be mounted */
-	char mounted[PROC_TEXT_SIZE]; /* what tells those that were when they were looked at */
+	char mounted[PROC_TEXT_SIZE]; /* hash of the mounts at the last look */
 	uint16_t next;		      /* of the round */
 	uint32_t rounds;
-	uint8_t stopped[RESOURCES_MAX]; /* so often one was found running */
+	uint8_t stopped[RESOURCES_MAX]; /* how often each resource was found running */
 };
 
 uint8_t others_judge(const struct resource_type *type, const struct proc_end *end)
@@ -113,8 +113,8 @@ static bool has_disks(const struct others *o)
 }
 
 /*
- * A process of its own: word of a change comes only once, to whoever asks first, and that would be
- * the loop of the agent, which cannot tell of whom it is.
+ * A process of its own waits: word of a change of mounts comes only once, to whoever asks first,
+ * and that would be the loop of the agent, which cannot tell of whom it is.
  */
 static void wait_for_change(struct others *o)
 {

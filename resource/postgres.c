@@ -41,7 +41,7 @@ static const struct config_key keys[] = {
 };
 /* clang-format on */
 
-/* Under another name, or of other data, nobody knows which copy was the newest. */
+/* Another name or data directory gives another id: nobody knows then which copy was the newest. */
 static struct database_config database(const struct resource_config *r)
 {
 	const struct postgres_own *own = r->own;

@@ -78,7 +78,7 @@ void resources_found(struct resources *r, uint16_t index, enum found_state state
 		     r->host.userdata);
 }
 
-/* The core knows which of the two is news. */
+/* What does not run is told both as lost and as not found: the core knows which is news. */
 static void looked(struct resources *r, uint16_t index, uint8_t result, const char *text)
 {
 	if (result == RESOURCE_RESULT_FAILED)
@@ -135,7 +135,7 @@ static uint16_t run_of(const struct resources *r, uint32_t operation)
 	return UINT16_MAX;
 }
 
-/* Rule E13: what is left of it cannot harm who has it next. */
+/* Rule E13: a stop that failed counts as done if what is left cannot harm the next owner. */
 static bool lets_go(const struct resources *r, uint16_t index, uint8_t result)
 {
 	return r->runs[index].stop && result != RESOURCE_RESULT_OK &&
@@ -306,7 +306,7 @@ static void processes_ended(uint32_t job, const struct proc_end *end, void *user
 		return;
 	}
 	if (end->left) {
-		/* nor is it watched by the next agent */
+		/* a mark without processes: the next agent does not watch it either */
 		if (held_mark(r->held_fd, resources_at(r, i)->name) < 0)
 			log_warning("cannot note in the run directory that %s is not watched",
 				    resources_at(r, i)->name);
@@ -429,7 +429,7 @@ static const char *describe_end(const struct resources *r, uint16_t index,
 	return config->type->explain ? config->type->explain(end, buf) : end->text;
 }
 
-/* Of a program that was given up, and another one begun, nobody wants to know. */
+/* The end of a program that was given up, and another one begun, is ignored. */
 static void program_done(uint32_t job, const struct proc_end *end, void *userdata)
 {
 	struct resources *r = userdata;

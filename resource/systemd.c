@@ -199,7 +199,7 @@ bool systemd_is_stopped(const char *state)
 	return strcmp(state, "inactive") == 0 || strcmp(state, "failed") == 0;
 }
 
-/* While it reads its configuration again it serves. */
+/* A unit that reloads its configuration still serves. */
 bool systemd_is_running(const char *state)
 {
 	return strcmp(state, "active") == 0 || strcmp(state, "reloading") == 0 ||

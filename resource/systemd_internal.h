@@ -46,8 +46,8 @@ struct systemd {
 	struct operation *operations;
 	size_t n_operations;
 	struct watch *watches;
-	sd_event_source *again; /* to watch them by another connection */
-	char lost_unit[256];	/* the last one, */
+	sd_event_source *again; /* timer: watches go on by a new connection */
+	char lost_unit[256];	/* the unit that was lost last, and when */
 	ha_time lost_at;
 };
 
@@ -81,7 +81,7 @@ bool systemd_is_running(const char *state);
 int systemd_ignore(sd_bus_message *m, void *userdata, sd_bus_error *error);
 /* One of our operations on this unit goes on. */
 bool systemd_is_operated(const struct systemd *systemd, const char *unit);
-/* By another connection, soon. */
+/* Goes on with all watches by a new connection, soon. */
 void systemd_watch_again(struct systemd *systemd);
 void systemd_unwatch_all(struct systemd *systemd);
 

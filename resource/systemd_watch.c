@@ -21,10 +21,10 @@ struct watch {
 	sd_event_source *held;	  /* rule K18: looked at now and then; NULL: it is not */
 	sd_bus_slot *main;
 	bool loose;			      /* it was not held a moment ago */
-	ha_time active_since, restarts_since; /* HA_TIME_NEVER: it is not, and systemd does not */
+	ha_time active_since, restarts_since; /* HA_TIME_NEVER: not active; not restarted */
 };
 
-/* `systemctl restart` stops it first. */
+/* A unit that has stopped is asked again after so long: `systemctl restart` stops it first. */
 #define RESTART_US (500 * USEC_PER_MSEC)
 /* Systemd restarts some units for ever. One that has not run for so long in between is lost. */
 #define USELESS_US (20 * USEC_PER_SEC)
@@ -61,7 +61,7 @@ static void lose(struct watch *watch, const char *how)
 	watch->systemd->config.lost(watch->unit, text, watch->systemd->config.userdata);
 }
 
-/* Only now it is certain that it has failed: a database that recovers is "activating" as well. */
+/* Only SubState shows that the unit has failed: a database that recovers is "activating" too. */
 static int on_detail(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct watch *watch = userdata;
@@ -141,7 +141,7 @@ static int on_changed(sd_bus_message *, void *userdata, sd_bus_error *)
 
 /* ---- under lease ---- */
 
-/* Somebody may have started it anew without what holds it, or mounted what it can write to. */
+/* Somebody may have restarted the unit without the BPF program, or mounted shared storage. */
 static int on_main(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct watch *watch = userdata;

@@ -16,8 +16,8 @@ const struct resource_host *resources_host(const struct resources *resources);
 void *resources_state(const struct resources *resources, const struct resource_type *type);
 uint16_t resources_number(const struct resources *resources, uint16_t index);
 
-/* What became of a resource by its number: the answer to its operation, if one is open; a bad one
- * else means that it is lost. */
+/* What became of a resource, by its number: the answer to its operation, if one is open. If none
+ * is, bad news mean that it is lost. */
 void resources_ended(struct resources *resources, uint16_t number, bool good, const char *text);
 void resources_lost(struct resources *resources, uint16_t number, const char *text);
 /* Somebody else has started or stopped a resource, by its index. One that an agent has started is

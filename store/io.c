@@ -105,7 +105,7 @@ struct piece {
 	uint64_t offset;
 };
 
-/* All of it, one way or the other. */
+/* Reads or writes all of the piece. */
 static int transfer(const struct store_io *io, const struct piece *piece, bool writes)
 {
 	uint8_t *p = piece->data;

@@ -37,7 +37,7 @@ static size_t ring_size(uint64_t capacity)
 	return sizeof(struct event_ring) + capacity * sizeof(struct event_record);
 }
 
-/* All of it now: a page that cannot be had later would kill the agent. */
+/* Allocates the whole ring now: a page that cannot be had later would kill the agent. */
 static int make_ring(struct event_memory *memory)
 {
 	size_t size = ring_size(memory->capacity);
@@ -174,7 +174,7 @@ const struct event_record *event_memory_origin_next(struct event_memory *memory,
 			    record->origin_number > after)
 				return record;
 		}
-		/* What it had of them has left the ring: the next one is whole. */
+		/* The origin's records in this block have left the ring: try the next one. */
 		after = block_at(memory, block)->newest[origin];
 	}
 	return NULL;

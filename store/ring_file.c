@@ -198,7 +198,7 @@ static int take_confirmed(const struct scan *scan, struct ring_image *image,
 	return 0;
 }
 
-/* What the last batch left after them: taken as far as it is whole. */
+/* What the last batch left after the confirmed records: taken as far as it is whole. */
 static void take_last_batch(const struct scan *scan, struct ring_image *image)
 {
 	uint32_t present = 0, taken = 0;

@@ -35,7 +35,7 @@ struct codec {
 	uint8_t *at, *end;
 	bool reads; /* else it writes */
 	bool bad;
-	size_t sure; /* bytes that are surely there: codec_need() */
+	size_t sure; /* bytes that codec_need() found to be there: codec_take() skips its check */
 };
 
 static inline struct codec codec_writer(void *data, size_t n)
@@ -112,7 +112,7 @@ static inline void codec_check(struct codec *c, bool ok)
 
 /* GCC 12 takes it for possible that a field is written after it was found not to fit. */
 #pragma GCC diagnostic push
-#ifndef __clang__ /* which does not know it */
+#ifndef __clang__ /* clang does not know this warning */
 #pragma GCC diagnostic ignored "-Wstringop-overflow"
 #endif
 

@@ -113,7 +113,7 @@ int echo_address(const char *text, struct sockaddr_storage *ret)
 	return inet_pton(ret->ss_family, text, to) == 1 ? 0 : -EINVAL;
 }
 
-/* Of a raw socket every ICMP packet of the machine would be read else. */
+/* Without a filter a raw socket would get every ICMP packet of the machine. */
 static int filter_replies(const struct echo_socket *s)
 {
 	struct icmp_filter v4 = {.data = ~(1U << ICMP_ECHOREPLY)};

@@ -47,7 +47,7 @@ _must_check_ int echo_answer(const struct echo_socket *s, struct sockaddr_storag
  * asked. */
 bool echo_answers(const struct sockaddr_storage *to);
 
-/* Who answers less can be an arbiter, but not for sure: rate limits, and work that comes first. */
+/* A host that answers fewer questions is a doubtful arbiter: rate limits, work that comes first. */
 #define ECHO_GOOD_PERCENT 80
 /* How many of 20 questions it answers, one each `every_ms`, in percent. 100 also where nobody can
  * be asked. */

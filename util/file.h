@@ -31,7 +31,7 @@ _must_check_ int file_in_memory(const char *name, const void *data, size_t n);
 _must_check_ int file_sync_folder(const char *path);
 
 /*
- * Puts a text in the place of a file, of which nobody ever sees a half, and none if it was there.
+ * Puts a text in the place of a file: nobody ever sees half a file, or misses one that was there.
  * The new one has mode and owner of the former one, which keeps the name `previous` (NULL: it
  * goes). -errno.
  */

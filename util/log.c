@@ -45,7 +45,7 @@ void log_at(enum log_level level, const char *format, ...)
 	va_start(ap, format);
 	n = vsnprintf(text, sizeof text, format, ap);
 	va_end(ap);
-	/* What somebody has sent cannot end it, and begin a line of his own. */
+	/* Text that somebody has sent cannot end the line and begin one of its own. */
 	if (n > 0)
 		(void)utf8_clean(line, sizeof line, text, strlen(text));
 	else

@@ -26,8 +26,8 @@ void log_set_level(enum log_level level);
 /* Name of the program, printed before each line on a terminal. `name` must stay valid. */
 void log_set_name(const char *name);
 
-/* For programs whose result it is: to `out`, which stays the caller's, each line after the name and
- * without a level. NULL: to standard error again. */
+/* For programs whose log is their result: lines go to `out`, which stays the caller's, each line
+ * after the name and without a level. NULL: to standard error again. */
 void log_set_output(FILE *out);
 
 void log_at(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));

@@ -125,7 +125,7 @@ static void read_name(const char *pid, char *ret, size_t size)
 	if (!fgets(ret, (int)size, file))
 		ret[0] = '\0';
 	(void)fclose(file);
-	/* its user chooses it */
+	/* the user of the process chooses this name */
 	for (char *s = ret; *s; s++)
 		if (*s == '\n')
 			*s = '\0';
@@ -158,7 +158,7 @@ int port_find_holder(bool tcp, const struct sockaddr_storage *address, struct po
 	struct row row = {0};
 	int r = -ENOENT;
 
-	/* One for both families holds the port of the other, too. */
+	/* A socket for both families holds the port of the other family, too. */
 	for (size_t i = 0; i < 2 && r < 0; i++)
 		r = find_socket(files[i], address, tcp, &row);
 	if (r < 0)

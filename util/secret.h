@@ -36,8 +36,8 @@ _must_check_ int secret_path_check(const char *path, bool secret, char ret_path[
 _must_check_ int secret_folder_check(const char *path, char why[SECRET_WHY]);
 
 /*
- * The first line of such a file, which nobody but root can read. `value` is wiped if it fails, and
- * of what else the file has. Errors as above.
+ * The first line of such a file, which nobody but root can read. `value` keeps nothing else of the
+ * file, and is wiped on failure. Errors as above.
  */
 #define SECRET_SIZE 514 /* 512 bytes, and two for its end */
 _must_check_ int secret_read(const char *path, char value[SECRET_SIZE], char why[SECRET_WHY]);

@@ -26,7 +26,7 @@ size_t utf8_clean(char *to, size_t size, const char *from, size_t n);
  * all if there is none. */
 size_t utf8_part(const char *s, size_t n, size_t max);
 
-/* All of it is such characters. */
+/* All characters of `s` may be shown. */
 bool utf8_is_printable(const char *s);
 
 #endif

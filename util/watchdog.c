@@ -71,7 +71,7 @@ static bool flag_of(const struct watchdog *w, const char *name)
 	return fd >= 0 && read(fd, &c, 1) == 1 && c == '1';
 }
 
-/* Anything that is none does not know this. */
+/* A file that is no watchdog does not know WDIOC_GETSUPPORT. */
 static int identify(struct watchdog *w)
 {
 	struct watchdog_info info = {0};

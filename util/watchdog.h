@@ -31,7 +31,7 @@ struct watchdog {
 	unsigned int timeout_s; /* in force: a device may take less */
 	uint32_t options;	/* WDIOF_... */
 	bool closes;		/* it can be told good-bye */
-	bool nowayout;		/* but takes no notice */
+	bool nowayout;		/* the driver ignores the good-bye: it cannot be stopped */
 	char identity[WATCHDOG_IDENTITY_SIZE];
 };
 

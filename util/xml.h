@@ -29,7 +29,7 @@ struct xml {
 
 /* What stands before "<?xml" is left out. -EBADMSG with a sentence, -ENOMEM. */
 _must_check_ int xml_read(struct xml *xml, const char *root, const char *text, size_t n);
-/* From these functions: nothing more is read. */
+/* To be called from `begin`, `end` or `text`: nothing more is read. */
 void xml_refuse(struct xml *xml, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* Where the reader is. */

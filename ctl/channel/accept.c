@@ -64,7 +64,7 @@ static int find_key(struct relay *relay, const char *identity, size_t n,
 
 /* ---- steps ---- */
 
-/* Of two that take the last place at once none has it: it is marked first, and then counted. */
+/* The slot is marked first and counted then: of two that take the last at once neither has it. */
 static bool take_slot(const struct relay *relay)
 {
 	const struct channel_settings *s = &relay->channel->settings;

@@ -78,7 +78,7 @@ int carrier_settings(int fd, void *ret, size_t size)
 
 /* ---- the process of a connection ---- */
 
-/* Nothing that the listening one has open stays so here: others wait for its ends. */
+/* The child closes all that the listening process has open: others wait for those ends to close. */
 static void begin(struct relay *relay, int fd, pid_t parent)
 {
 	sigset_t none;
@@ -152,7 +152,7 @@ void relay_end(struct carrier *carrier, struct place *place)
 		(void)kill(child->pid, SIGKILL);
 }
 
-/* Of what is not known to be a node the address counts, without its port. */
+/* A connection that is not known to be of a node is told by its address, without the port. */
 static bool is_like(const struct place *p, const struct place *about)
 {
 	const char *colon = strrchr(about->address, ':');

@@ -117,7 +117,7 @@ static bool read_name(struct relay *relay, char name[CHANNEL_TARGET_SIZE])
 	return false;
 }
 
-/* Says for whom it is. The answer is passed on as it is. */
+/* Tells the other node for whom the connection is. Its answer is passed on as it is. */
 static void open_far(struct relay *relay)
 {
 	const char *name = channel_name(relay->channel, relay->place->node);

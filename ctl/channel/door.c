@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A process that every host can reach is nobody: who takes it over finds no file that is root's,
- * and is not root for the agent. When it knows who has come, the one that started it connects it
- * with the agent, once, and has said there what may be called before it hands the connection over.
+ * A process that every host can reach runs as the user nobody: who takes it over finds no file that
+ * is root's, and is not root for the agent. When it knows who has come, its parent connects it with
+ * the agent, once, and lowers the rights of that connection before handing it over.
  */
 #include "ctl/channel/internal.h"
 
@@ -36,7 +36,7 @@ static void wrap(struct parcel *p)
 				     .msg_controllen = sizeof p->control};
 }
 
-/* ---- who started it ---- */
+/* ---- the parent ---- */
 
 void door_close(struct child *child)
 {
@@ -84,7 +84,7 @@ static int on_asked(sd_event_source *, int fd, uint32_t, void *userdata)
 		memcpy(CMSG_DATA(&p.control.head), &agent, sizeof agent);
 		(void)sendmsg(fd, &p.message, MSG_DONTWAIT | MSG_NOSIGNAL); /* or it has gone */
 	}
-	door_close(child); /* which is the answer if there is no other */
+	door_close(child); /* closed without a descriptor means no */
 	return 0;
 }
 

@@ -47,7 +47,7 @@ ssize_t end_write(struct end *end, const char *buf, size_t n)
 			return errno == EINTR ? -EAGAIN : -errno;
 		return r;
 	}
-	/* What it could not send it keeps: it is asked again for that, not given new bytes. */
+	/* gnutls keeps what it could not send: it is asked again for that, not given new bytes. */
 	if (end->unsent)
 		r = gnutls_record_send(end->tls, NULL, 0);
 	else

@@ -33,7 +33,7 @@
 #define CHANNEL_CLIENTS_MAX	64
 #define CHANNEL_CLIENTS_ROOT	8
 #define CHANNEL_CLIENTS_UID_MAX 16
-/* Who may only read leaves half of them, and of those to one node, to who may do more. */
+/* Clients that may only read get half of the connections, in all and to one node. */
 #define CHANNEL_READERS_MAX	 28
 #define CHANNEL_READERS_NODE_MAX 4
 
@@ -117,11 +117,11 @@ _must_check_ bool slots_inbound(const uint8_t open[NODES_MAX], uint8_t n_nodes, 
 
 struct client_counts {
 	unsigned int all, others, same; /* others than root; of this user */
-	unsigned int readers;		/* who may do no more */
+	unsigned int readers;		/* clients that may only read */
 };
 _must_check_ bool slots_client(const struct client_counts *counts, const struct ctl_peer *peer);
 
-/* ---- carrier.c: a process that has one more for each connection ---- */
+/* ---- carrier.c: a process that starts a child for each connection ---- */
 
 enum relay_kind { RELAY_DIAL, RELAY_ACCEPT };
 enum place_state { PLACE_FREE, PLACE_BEGINS, PLACE_KNOWN, PLACE_ENDS };
@@ -135,7 +135,7 @@ struct place {
 	struct ctl_peer peer;		    /* dial: the local client */
 	char address[CHANNEL_ADDRESS_SIZE]; /* accept: of the far end */
 	uint8_t volume;			    /* ctl/site: the one that it is about, from 1 */
-	bool carries;			    /* its data, and how far that is: */
+	bool carries; /* it carries the data of that volume; `carried` says how far */
 	struct {
 		bool full;
 		uint64_t written, waiting, behind, complete_us;
@@ -149,7 +149,7 @@ struct shared {
 	struct log_ratelimit strangers, members, locals;
 };
 
-/* What only the one that started them knows of them. */
+/* What only the listening process knows of a child. */
 struct child {
 	struct carrier *carrier;
 	pid_t pid; /* 0: none */
@@ -165,7 +165,7 @@ struct carrier {
 	struct shared *shared;
 	void (*gone)(struct carrier *carrier, const struct place *place);
 	/* The children of this channel are nobody (door.c), and may speak to the agent with this
-	 * origin; NULL: they are what it is. */
+	 * origin; NULL: they keep the user of their parent. */
 	bool (*vouches)(enum relay_kind kind, const char *origin);
 	struct child child[CHANNEL_PLACES];
 	sd_event *event;
@@ -187,8 +187,8 @@ _must_check_ int carrier_settings(int fd, void *ret, size_t size);
 typedef void relay_run(struct relay *relay);
 _must_check_ int relay_start(struct carrier *carrier, int fd, const struct place *about,
 			     relay_run *run);
-/* Of connections of the node or address of `about` that have begun and proven nothing the oldest
- * gives way: they cannot use up what others need. */
+/* If the node or address of `about` has too many connections that have proven nothing yet, the
+ * oldest is ended: they cannot use up what others need. */
 void relay_limit_begun(struct carrier *carrier, const struct place *about);
 /* Ends the process of this place. */
 void relay_end(struct carrier *carrier, struct place *place);
@@ -196,7 +196,7 @@ void relay_end(struct carrier *carrier, struct place *place);
 /* ---- tcp.c: a port that is listened on; opened again while something is in its way ---- */
 
 struct tcp_port {
-	/* from who has it */
+	/* set by the owner of the port */
 	struct carrier *carrier;
 	struct sockaddr_storage address; /* with the port */
 	char place[64];			 /* what is in its way there: " (link 1)" */
@@ -210,7 +210,7 @@ struct tcp_port {
 };
 
 _must_check_ int tcp_open(struct tcp_port *port);
-/* Of a socket that does not listen or connect yet. */
+/* Limits the size of segments, of a socket that does not listen or connect yet. */
 void tcp_keep_small(int fd);
 void tcp_close(struct tcp_port *port);
 
@@ -227,7 +227,7 @@ struct relay {
 	struct queue to_near, to_far;
 	ha_time until;		      /* what it does now has to be done by then */
 	uint8_t path;		      /* link that is tried, or was used */
-	uint8_t secret;		      /* index of the one that is tried */
+	uint8_t secret;		      /* index of the secret that is tried */
 	struct channel_open open;     /* whom the connection is for */
 	const char *origin;	      /* the node of that user */
 	int door;		      /* 0: it can reach the agent itself */
@@ -236,7 +236,7 @@ struct relay {
 	char tried[CHANNEL_LINE_MAX]; /* dial: what failed, path by path */
 };
 
-/* What these do must be done in so long, all together. */
+/* What the functions below do must be done within `us` from now, all together. */
 void relay_limit(struct relay *relay, uint64_t us);
 /* Until `end` can be read or written: POLLIN, POLLOUT. -ETIMEDOUT, -errno. */
 _must_check_ int relay_wait(const struct relay *relay, const struct end *end, short events);

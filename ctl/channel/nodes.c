@@ -29,7 +29,7 @@ void channel_address_text(const struct sockaddr_storage *address, char ret[CHANN
 
 socklen_t channel_set_port(struct sockaddr_storage *address, uint16_t port)
 {
-	/* both families have it at the same place */
+	/* both families have the port at the same place */
 	((struct sockaddr_in *)address)->sin_port = htons(port);
 	return address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)
 					      : sizeof(struct sockaddr_in);

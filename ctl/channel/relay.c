@@ -176,7 +176,7 @@ static int move(struct end *from, struct queue *queue, struct end *to)
 	return in || out;
 }
 
-/* Only what is missing: what is ready and not used would wake us for ever. */
+/* Polls `end` only for what is needed: what is ready and not used would wake us for ever. */
 static struct pollfd wanted(const struct end *end, const struct queue *out, const struct queue *in,
 			    const struct end *other)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Programs that strangers speak to: started by holdfastd, with their settings on standard input.
- * They give up what makes root strong, and keep its name: the agent's socket knows them by it. */
+ * They give up what makes root strong, and keep its uid: the agent's socket knows them by it. */
 #include "ctl/channel/internal.h"
 
 #include "util/capability.h"

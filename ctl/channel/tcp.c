@@ -37,14 +37,14 @@ static int open_socket(const struct sockaddr_storage *address, int *ret)
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0)
 		return -errno;
-	tcp_keep_small(fd); /* also what it accepts */
+	tcp_keep_small(fd); /* accepted connections inherit this */
 	if (bind(fd, (const struct sockaddr *)address, n) < 0 || listen(fd, BACKLOG) < 0)
 		return -errno;
 	*ret = TAKE_FD(fd);
 	return 0;
 }
 
-/* Why it cannot be opened. This process sees whose socket is in the way, but not which process. */
+/* Why the port cannot be opened. We see whose socket is in the way, but not which process. */
 static void say_closed(const struct tcp_port *port, const char *text, int error)
 {
 	struct port_holder holder;
@@ -56,7 +56,7 @@ static void say_closed(const struct tcp_port *port, const char *text, int error)
 		return;
 	}
 	port_describe(&holder, who);
-	/* both families have it at the same place */
+	/* both families have the port at the same place */
 	log_err("TCP port %u is in use by %s: %s until that ends. Trying again every 2 s. To find "
 		"it: ss -ltnp",
 		ntohs(((const struct sockaddr_in *)&port->address)->sin_port), who, port->harm);

@@ -23,7 +23,7 @@ struct etcd_client {
 	CURL *curl;
 	size_t n, best; /* members; the one that answered last */
 	char *token;	/* of the user; NULL: none, or it is over */
-	bool open;	/* it asks nobody who he is, although we have a user */
+	bool open;	/* etcd wants no login, although we have a user */
 	struct lookup names;
 	char port[ETCD_MEMBERS_MAX][8];
 };
@@ -39,7 +39,7 @@ static size_t take(char *data, size_t size, size_t n, void *userdata)
 	char *more = a->n + size * n < ANSWER_MAX ? realloc(a->text, a->n + size * n + 1) : NULL;
 
 	if (!more)
-		return 0; /* it gives up */
+		return 0; /* libcurl gives up then */
 	memcpy(more + a->n, data, size * n);
 	a->text = more;
 	a->n += size * n;
@@ -126,7 +126,7 @@ static struct curl_slist *addresses_of(struct etcd_client *c, const struct quest
 
 	if (!*found)
 		return NULL;
-	(void)snprintf(line, sizeof line, "-%s:%s", host, port); /* what was said before */
+	(void)snprintf(line, sizeof line, "-%s:%s", host, port); /* libcurl forgets the old ones */
 	list = curl_slist_append(NULL, line);
 	(void)snprintf(line, sizeof line, "%s:%s:%s", host, port, found);
 	return curl_slist_append(list, line);
@@ -229,7 +229,7 @@ static int log_in(struct etcd_client *c, size_t member, uint64_t limit_us,
 			result = log_in_with(c, member, limit_us, password, why);
 		c->open = result < 0 && strcmp(why, NOT_ENABLED) == 0;
 		if (c->open)
-			result = 0; /* not yet, or not any more */
+			result = 0; /* logins are not switched on yet, or not any more */
 	}
 	explicit_bzero(text, sizeof text);
 	return result;

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define TRIES 3 /* to write what others write, too */
+#define TRIES 3 /* to write the key `failover`, which others write too */
 
 union message {
 	uint32_t kind;
@@ -25,8 +25,8 @@ struct etcd {
 	struct etcd_client *client;
 	struct etcd_state known;
 	struct etcd_history history;
-	ha_time look_at;	      /* at how full it is */
-	char warning[ETCD_TEXT_SIZE]; /* of that; "" */
+	ha_time look_at;	      /* when to look next at how full etcd is */
+	char warning[ETCD_TEXT_SIZE]; /* that etcd is nearly full; "": none */
 };
 
 static bool settings_valid(const struct etcd_settings *s)
@@ -111,7 +111,7 @@ static void do_round(struct etcd *etcd, const struct etcd_round *wanted, struct 
 		(void)snprintf(reply->text, sizeof reply->text,
 			       "the secret of the pairing cannot be read: pair the sites again");
 	for (int i = 0; round.kind == ETCD_FAILOVER && r == 0 && i < TRIES; i++) {
-		remember(etcd, &state); /* it was another one */
+		remember(etcd, &state); /* the key was not as we knew it: try again */
 		r = ask(etcd, &round, now_s, &state, reply->text);
 	}
 	if (r < 0) {
@@ -130,7 +130,7 @@ static void do_round(struct etcd *etcd, const struct etcd_round *wanted, struct 
 	memcpy(reply->text, *state.why ? state.why : etcd->warning, sizeof reply->text);
 }
 
-/* What nobody waits for. */
+/* After the reply, when nobody waits: compacts etcd's history and looks how full it is. */
 static void care(struct etcd *etcd, const struct etcd_reply *reply)
 {
 	ha_time now = clock_boot();

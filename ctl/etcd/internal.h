@@ -22,12 +22,13 @@ struct lookup {
 	ha_time until, next;
 };
 
-/* With commas; "": it was never found. Waits only for the first ones, and so long at most. */
+/* The addresses of a member, with commas; "": never found. Waits only while there are none yet,
+ * `wait_us` at most. */
 const char *lookup_find(struct lookup *names, size_t member, uint64_t wait_us);
 /* Somebody did not answer: perhaps he has another address now. */
 void lookup_doubt(struct lookup *names);
 void lookup_end(struct lookup *names);
-/* What is known of the same hosts. */
+/* Takes over the addresses that `former` knows of the same hosts. */
 void lookup_keep(struct lookup *names, const struct lookup *former);
 
 /* ---- client.c ---- */
@@ -44,8 +45,7 @@ struct etcd_client *client_free(struct etcd_client *client);
  */
 _must_check_ int client_ask(struct etcd_client *client, const char *body, char **ret,
 			    char why[static ETCD_TEXT_SIZE]);
-/* Has it forget all that was written before that revision, which it keeps for ever else, until it
- * is full. */
+/* Has etcd forget all that was written before `revision`: else it keeps that until it is full. */
 void client_compact(struct etcd_client *client, uint64_t revision);
 /* What a member says of itself. Allocated. */
 _must_check_ int client_status(struct etcd_client *client, char **ret);

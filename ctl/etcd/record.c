@@ -100,7 +100,7 @@ static json_t *put_of(const char *key, json_t *value)
 	return json_pack("{s:{s:s, s:s}}", "request_put", "key", key, "value", coded);
 }
 
-/* Of all its other members, and of the entry that they stand in. */
+/* The seal of `value`: over all its other members, and the name of the entry that it stands in. */
 static void seal_of(const struct etcd_settings *settings, const char *name, json_t *value,
 		    char ret[static SEAL_SIZE])
 {
@@ -115,8 +115,8 @@ static void seal_of(const struct etcd_settings *settings, const char *name, json
 	free(text);
 }
 
-/* Only the two sites can write it, and only once: who may write to etcd could put an old one back,
- * but then etcd counts one more write than it tells. */
+/* Only the two sites can write a sealed value, and it counts only once: who may write to etcd could
+ * put an old one back, but then etcd counts more writes than the value tells. */
 static json_t *put_sealed(const struct etcd_settings *settings, const char *name, json_t *value,
 			  const struct etcd_stand *stand)
 {
@@ -274,7 +274,7 @@ int etcd_parse_reply(const struct etcd_settings *settings, const char *text, str
 	if (ret->stand.revision)
 		take_record(settings, value, ret);
 	json_decref(value);
-	/* Nobody else switches it on again. */
+	/* A value without a good seal counts as "off": nobody else switches failover on again. */
 	value = open_sealed(settings, "failover", at[1], &ret->off_stand);
 	ret->off = ret->off_stand.revision && !json_is_false(json_object_get(value, "off"));
 	json_decref(value);

@@ -29,7 +29,7 @@ static int find_key(struct relay *relay, const char *identity, size_t n,
 	return 0;
 }
 
-/* As the channel does it: of two that take the last place at once none has it. */
+/* As in the channel: of two connections that take the last slot at once neither has it. */
 static bool take_slot(const struct relay *relay)
 {
 	unsigned int n = 0;

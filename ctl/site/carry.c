@@ -99,7 +99,7 @@ static void put_mark(struct carry *c)
 	c->mark.waits = false;
 }
 
-/* How far behind the other side is; nothing at all, if nothing waits. */
+/* Tells the other side how far behind it is; if nothing waits, by a mark: not at all. */
 static void put_news(struct carry *c, ha_time now)
 {
 	c->news_at = ha_time_add(now, NEWS_US);
@@ -179,7 +179,7 @@ static int unpack(struct carry *c)
 		return 1;
 	}
 	if (c->kind != FRAME_DATA) {
-		if (n < c->left || queue_count(out) > 0) /* all before it is DRBD's */
+		if (n < c->left || queue_count(out) > 0) /* DRBD gets all earlier data first */
 			return 0;
 		r = read_numbers(c, in->data + in->at);
 		queue_drop(in, c->left);

@@ -112,7 +112,7 @@ static void tell(const struct sites *sites, uint8_t volume, bool full)
 
 	if (add_up(sites, volume, &told) || full)
 		(void)send(sites->settings_fd, &told, sizeof told,
-			   MSG_DONTWAIT | MSG_NOSIGNAL); /* or next time */
+			   MSG_DONTWAIT | MSG_NOSIGNAL); /* else next time */
 }
 
 /* A link that is too slow for what is written gets a pause, which is longer each time. */
@@ -203,7 +203,7 @@ static bool same_volume(const struct site_volume *a, const struct site_volume *b
 	       a->loopback == b->loopback && a->port == b->port && a->carrier == b->carrier;
 }
 
-/* Ends the processes of sites that are there no more, or otherwise: each has the settings of its
+/* Ends the processes of sites and volumes that are gone or changed: each has the settings of its
  * beginning. */
 static void end_former(struct sites *sites, const struct site_settings *now)
 {

@@ -65,7 +65,7 @@ static bool pause_talk(struct relay *relay, json_int_t ms)
 	return poll(ends, 2, ms > 0 && ms < 60000 ? (int)ms : 1000) == 0;
 }
 
-/* What it is about, if that is a pair of volumes. */
+/* The volume that this talk is about, if it is about a pair of volumes. */
 static const struct site_volume *volume_of(const struct relay *relay)
 {
 	return &relay->sites->settings.volume[relay->place->volume - 1];
@@ -119,8 +119,8 @@ void site_talk(struct relay *relay)
 		(void)snprintf(line, sizeof line, SITE_PAIR "%s\n", volume_of(relay)->uuid);
 	relay->origin = SITE_TALKS;
 	if (!relay_agent(relay, &relay->near))
-		return; /* it ends, and with it this process */
-	queue_drop(&relay->to_far, queue_count(&relay->to_far)); /* which nobody there has asked */
+		return; /* the agent ends, and with it this process */
+	queue_drop(&relay->to_far, queue_count(&relay->to_far)); /* "ok": not for the other site */
 	r = site_reach(relay, site, line);
 	if (r >= 0) {
 		heard = json_object();

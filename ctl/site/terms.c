@@ -12,7 +12,7 @@
  */
 #include "include/site.h"
 
-/* Something was written that only a site has that is not the source; or two persons made each of
+/* A site that is not the source has writes that the other one lacks; or two persons made each of
  * them the source. */
 static bool is_split(const struct pair_own *own, const struct pair_word *theirs)
 {

@@ -25,7 +25,7 @@ struct off {
 	ha_time order_due;
 	unsigned int seen;    /* readings of off in a row */
 	unsigned int flipped; /* times that it was on again after off */
-	bool accepted;	      /* an order was, at least once */
+	bool accepted;	      /* an order was accepted, at least once */
 	bool was_on;	      /* a reading said on */
 };
 

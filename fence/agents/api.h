@@ -125,7 +125,8 @@ struct fence_driver {
 	/* 1: to switch it on is needless, whatever a reading says. */
 	int (*order)(void *device, enum fence_order order, ha_time until,
 		     struct fence_error *error);
-	/* It cuts a node off from its storage, and that node gives itself `on` when it is back. */
+	/* The driver cuts a node off from storage, and that node gives itself `on` when it is
+	 * back. */
 	bool isolates;
 	/* May be NULL. `list` prints NAME,ALIAS lines to `out`. */
 	int (*list)(void *device, FILE *out);

@@ -195,7 +195,7 @@ static int modbus_list(void *device, FILE *out)
 	return 0;
 }
 
-/* Of the outlets asked for; without any, that a Modbus device answers at all. */
+/* Reads the outlets asked for; without any, checks that a Modbus device answers at all. */
 static int modbus_monitor(void *device, ha_time until, struct fence_error *error)
 {
 	struct modbus *m = device;

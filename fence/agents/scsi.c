@@ -111,7 +111,7 @@ static int scsi_order(void *device, enum fence_order order, ha_time, struct fenc
 		return r;
 	done = order == FENCE_ORDER_ON ? reserve_join(&disks, &s->node, why)
 				       : reserve_expel(&disks, &s->node, s->target, why);
-	if (done == RESERVE_TAKEN) /* by a resource, as this node's will do when they start */
+	if (done == RESERVE_TAKEN) /* a resource holds the disk; ours take it at their start */
 		(void)fprintf(stderr, "%s\n", why);
 	return done == RESERVE_FAILED ? fence_fail(error, false, "%s", why) : done == RESERVE_TAKEN;
 }
