@@ -121,6 +121,8 @@ static void put_frames(struct carry *c, ha_time now)
 		return;
 	if (ha_time_reached(c->news_at, now))
 		put_news(c, now);
+	if (c->mark.waits && c->mark.at == c->out) /* all data before it have gone already */
+		put_mark(c);
 	for (unsigned int i = 0; i < FRAMES_MAX && c->in > c->out; i++) {
 		size_t at = c->out % c->size, n = (size_t)(c->in - c->out);
 
