@@ -504,8 +504,9 @@ def other_hosts(tag):
         c.cut('n2', 0)
         check(c.cli('n1', '-h', 'n2', 'group', 'list').returncode == 0, 'by the other link')
         c.mend('n2', 0)
-        victims = [int(p.split()[0]) for p in sh('ps', '-eo', 'pid,ppid,args').stdout.splitlines()[1:]
-                   if 'holdfast-channel' in p and int(p.split()[0]) in c.tree('n2')]
+        parents = {int(p.split()[0]): int(p.split()[1]) for p in sh('ps', '-eo', 'pid,ppid,args').stdout.splitlines()[1:]
+                   if 'holdfast-channel' in p and int(p.split()[0]) in c.tree('n2')}
+        victims = [pid for pid, parent in parents.items() if parent not in parents]  # the process of a connection may not have ended yet
         check(len(victims) == 1, f'channels of n2: {victims}')
         os.kill(victims[0], signal.SIGKILL)
         c.wait('an event', lambda: c.events('n2', 'channel-ended'))
