@@ -11,7 +11,7 @@ UNIT_TESTS := $(patsubst tests/unit/%.c,$(B)/test/%,$(wildcard tests/unit/test_*
 # So is tests/stories/X.story, as test_story_X.
 STORIES := $(patsubst tests/stories/%.story,test_story_%,$(wildcard tests/stories/*.story))
 UNIT_TESTS += $(STORIES:%=$(B)/test/%)
-$(STORIES:%=$(B)/obj/tests/unit/%.c): $(B)/obj/tests/unit/test_story_%.c: tests/stories/%.story tests/stories/translate $(wildcard tests/stories/*.words)
+$(STORIES:%=$(B)/obj/tests/unit/%.c): $(B)/obj/tests/unit/test_story_%.c: tests/stories/%.story tests/stories/translate $(wildcard tests/stories/*.words) | cmocka
 	$(call say,GEN,$@)mkdir -p $(@D); tests/stories/translate $< >$@
 $(STORIES:%=$(B)/obj/tests/unit/%.o): WARN += -Wno-conversion -Wno-sign-conversion -Wno-override-init -Wno-shadow -Wno-parentheses
 $(STORIES:%=$(B)/obj/tests/unit/%.o): %.o: %.c | cmocka
