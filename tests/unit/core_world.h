@@ -891,11 +891,6 @@ static inline bool on_0(const struct world *w)
 	return owner(w) == 0;
 }
 
-static inline bool on_1(const struct world *w)
-{
-	return owner(w) == 1;
-}
-
 static inline void isolate(struct world *w, uint8_t node, bool cut)
 {
 	for (uint8_t i = 0; i < w->n; i++)
@@ -919,17 +914,6 @@ static inline void reconfigure(struct world *w, uint8_t i)
 	assert_int_equal(core_reconfigure(w->core[i], &w->config, &core), 0);
 	core_free(w->core[i]);
 	w->core[i] = core;
-}
-
-static inline void request(struct world *w, uint8_t at, uint8_t kind, uint8_t target)
-{
-	struct core_event e = {.type = CORE_EVENT_REQUEST};
-
-	e.request.kind = kind;
-	e.request.target = target;
-	e.request.ratio = w->force;
-	w->last_answer = ANSWER_NONE;
-	step(w, at, &e);
 }
 
 #endif
