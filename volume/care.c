@@ -208,7 +208,7 @@ static void end_step(struct care *v)
 		(void)snprintf(why, sizeof why, "%s", v->child.end.text);
 	v->doing = STEP_NONE;
 	v->copy.busy = false;
-	if (v->gives_way) /* ended by make_way(): no failure, and it is planned again */
+	if (v->cut_short) /* ended by make_way(): no failure, and it is planned again */
 		return;
 	if (good)
 		take_success(v, step);
@@ -287,7 +287,7 @@ static void begin(struct care *v, enum step step)
 	}
 	v->doing = step;
 	v->copy.busy = step != STEP_LIST;
-	v->link_moved = v->pair_moved = v->pair_changed = v->gives_way = false;
+	v->link_moved = v->pair_moved = v->pair_changed = v->cut_short = false;
 	if (step == STEP_UP)
 		v->begins = v->copy.settings.moved;
 	if (step == STEP_ASK)
@@ -357,10 +357,10 @@ static void make_way(struct care *v)
 {
 	bool stops = ordered(v) == STEP_LET_GO || v->let_go.number;
 
-	if (v->doing != STEP_LIST || v->gives_way ||
+	if (v->doing != STEP_LIST || v->cut_short ||
 	    !(stops || is_urgent(allowed(v, plan_next(&v->copy)))))
 		return;
-	v->gives_way = true;
+	v->cut_short = true;
 	proc_watch_kill(&v->child);
 }
 

@@ -33,7 +33,7 @@ struct care {
 	/* private */
 	struct volume_report told;
 	enum step doing;
-	bool gives_way; /* that step was ended for one that writes or a takeover wait for */
+	bool cut_short; /* that step was ended for one that writes or a takeover wait for */
 	/* DRBD has told of the link to the other copy, or site, since the step began */
 	bool link_moved, pair_moved;
 	uint64_t begins; /* settings.moved when the newest STEP_UP began */

@@ -79,7 +79,7 @@ static enum step join(const struct copy *c)
 
 	if (!c->leave.number)
 		return STEP_NONE;
-	if (plan_is_stuck(d) && !c->parted) /* before any cut, after which it would be too late */
+	if (plan_is_stuck(d) && !c->parted) /* before a change of the link: then it is too late */
 		return STEP_RESYNC;
 	/* whoever has the volume tells the copy there that it is old, so that no write waits */
 	if (c->parted && d->promoted && d->link == LINK_UP)
