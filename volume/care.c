@@ -106,6 +106,13 @@ static void take_list(struct care *v)
 	v->counted_at = clock_boot();
 }
 
+/* In use and connected, and the other copy gets no writes: no resync has begun yet (rule U11c). */
+static bool keeps_writes(const struct drbd *d)
+{
+	return d->promoted && d->disk == DISK_NEWEST && d->other_disk == DISK_PARTIAL &&
+	       d->link == LINK_UP && (d->resync == RESYNC_SAME || d->resync == RESYNC_OTHER);
+}
+
 static void take_success(struct care *v, enum step step)
 {
 	struct copy *c = &v->copy;
@@ -130,6 +137,10 @@ static void take_success(struct care *v, enum step step)
 		c->drbd.link = LINK_TRIES;
 	if (step == STEP_JOIN && !v->pair_moved && c->pair.drbd.up)
 		c->pair.drbd.link = LINK_TRIES;
+	/* The step may have changed DRBD's numbers. It is repeated if the state that it has seen is
+	 * not the present one. */
+	if (step == STEP_RESYNC && c->owes && !v->link_moved && !keeps_writes(&c->drbd))
+		c->owes = c->asked = false;
 	if (step == STEP_ARRANGE)
 		c->pair.arranged = !v->pair_changed;
 	if (step == STEP_SNAPSHOT || step == STEP_UNSNAP || step == STEP_DISCARD ||
@@ -351,14 +362,15 @@ static bool is_urgent(enum step step)
 	return step == STEP_GO_ON || step == STEP_CUT;
 }
 
-/* Rule U9c: kills STEP_LIST if an urgent step or STEP_LET_GO is due. LVM looks at all disks of the
- * machine, and any of them may hang. */
+/* Rule U9c: kills STEP_LIST if an urgent step, STEP_RESYNC or STEP_LET_GO is due. LVM looks at all
+ * disks of the machine, and any of them may hang. */
 static void make_way(struct care *v)
 {
 	bool stops = ordered(v) == STEP_LET_GO || v->let_go.number;
+	enum step next = allowed(v, plan_next(&v->copy));
 
 	if (v->doing != STEP_LIST || v->cut_short ||
-	    !(stops || is_urgent(allowed(v, plan_next(&v->copy)))))
+	    !(stops || is_urgent(next) || next == STEP_RESYNC))
 		return;
 	v->cut_short = true;
 	proc_watch_kill(&v->child);
@@ -542,6 +554,10 @@ void care_heard(struct care *v, const struct drbd *before)
 	if (d->link != before->link)
 		v->link_moved = true;
 	c->parted &= d->link != LINK_NONE;
+	/* Rule U11c: writes may reach this copy alone, which no state shows after the next meeting.
+	 * A resync makes up for them. */
+	c->owes |= keeps_writes(d) && drbd_is_84();
+	c->owes &= d->up && !is_copying(d);
 	if (!d->promoted) /* its next user may write: a snapshot would have to go back anew */
 		c->pair.back[0] = '\0';
 	/* just promoted, and not paired: the start that is under way makes the device itself */

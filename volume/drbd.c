@@ -523,6 +523,12 @@ bool drbd_overwrite_other(struct work *w)
 		  w->v->minor);
 }
 
+bool drbd_go_ahead(struct work *w)
+{
+	return DO(w, "cannot note that the other copy is old", "drbdsetup", "new-current-uuid",
+		  w->v->minor);
+}
+
 /* The added space holds nothing yet on either side, so it is not copied. */
 bool drbd_grow(struct work *w)
 {

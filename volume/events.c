@@ -42,6 +42,7 @@ static const struct word resyncs[] = {{"Off", RESYNC_OFF},
 				      {"PausedSyncT", RESYNC_TO_HERE},
 				      {"SyncSource", RESYNC_FROM_HERE},
 				      {"PausedSyncS", RESYNC_FROM_HERE},
+				      {"StartingSyncS", RESYNC_OTHER},
 				      {"VerifyS", RESYNC_SAME},
 				      {"VerifyT", RESYNC_SAME},
 				      {0}};

@@ -37,6 +37,8 @@ static enum step give_up(const struct copy *c)
 /* Nobody uses it any more, or this node leaves. Whoever has it promoted gives it up first. */
 static enum step end(const struct copy *c)
 {
+	if (c->owes) /* this process may end soon: DRBD has to remember it */
+		return STEP_RESYNC;
 	if (c->drbd.promoted)
 		return give_up(c);
 	if (c->drbd.up)
@@ -79,7 +81,7 @@ static enum step join(const struct copy *c)
 
 	if (!c->leave.number)
 		return STEP_NONE;
-	if (plan_is_stuck(d) && !c->parted) /* before a change of the link: then it is too late */
+	if (plan_is_stuck(d) && !c->parted)
 		return STEP_RESYNC;
 	/* whoever has the volume tells the copy there that it is old, so that no write waits */
 	if (c->parted && d->promoted && d->link == LINK_UP)
@@ -156,6 +158,8 @@ enum step plan_next(const struct copy *c)
 		return cut(c);
 	if (give_up(c) != STEP_NONE)
 		return give_up(c);
+	if (c->owes)
+		return STEP_RESYNC;
 	return c->asked ? care_for(c) : STEP_ASK;
 }
 
@@ -272,7 +276,7 @@ void plan_report(const struct copy *c, struct volume_report *ret)
 		.frozen = d->frozen,
 		.ahead = c->ahead && !(d->link == LINK_UP && d->resync == RESYNC_SAME),
 		.connected = d->link == LINK_UP && d->resync != RESYNC_OFF && !c->parted,
-		.in_sync = is_same(d) && !c->parted,
+		.in_sync = is_same(d) && !c->parted && !c->owes,
 		.percent = percent_of(d, c->most_kib),
 		.behind_bytes = d->behind_kib * 1024,
 		.bytes = size_of(c),

@@ -18,7 +18,7 @@ enum step {
 	STEP_REMOVE,  /* it and its snapshots */
 	STEP_GROW,    /* as far as the other copy allows */
 	STEP_DECLARE, /* two empty copies are complete */
-	STEP_RESYNC,  /* the other copy gets everything, since DRBD has stopped writing to it */
+	STEP_RESYNC,  /* the other copy is to get what DRBD has not written to it (rule U11c) */
 	STEP_CONNECT,
 	STEP_RENEW, /* it is cut if it was made with other addresses than it has to have now */
 	STEP_CUT,   /* by force */
@@ -76,6 +76,7 @@ struct copy {
 	bool ahead;	/* by STEP_ASK */
 	bool unsure;	/* it may have been written without the other: only STEP_ASK tells that */
 	bool even;	/* both were complete when they were connected last */
+	bool owes;	/* it may have been written alone, and its numbers do not say so (U11c) */
 	bool moved;	/* its connection may have been made with other addresses */
 	bool left;	/* its stop is not over, and nobody is at it */
 	bool parted;	/* it is connected to a node that has no copy any more (rule U17) */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* A volume is put in use on this node, given up, and looked at (rules U6, U7). */
 #include "volume/helper.h"
+#include "volume/plan.h"
 #include "volume/volume.h"
 
 #include <string.h>
@@ -17,6 +18,12 @@ static bool may_promote(struct work *w, const struct drbd *d, const struct start
 	if (d->link != LINK_UP || d->resync == RESYNC_OFF || d->disk != DISK_NEWEST)
 		return work_fail(w, "the other copy has gone, or this one is not complete");
 	return !d->there || work_fail(w, "it is still in use on the other node");
+}
+
+/* Rule U11c: no write may be kept from a copy that takes itself for complete. */
+static bool unstick(struct work *w, const struct drbd *d)
+{
+	return !plan_is_stuck(d) || !drbd_is_84() || drbd_overwrite_other(w);
 }
 
 static bool promote(struct work *w, const struct start *how)
@@ -38,7 +45,7 @@ int volume_start(struct work *w, const struct start *how)
 		(void)work_fail(w, "it is not known whether another site has it in use");
 	if (*w->v->told != '1' || !drbd_glance(w, &d))
 		return DISK_FAILED;
-	if (!d.promoted && (!may_promote(w, &d, how) || !promote(w, how)))
+	if (!d.promoted && (!may_promote(w, &d, how) || !unstick(w, &d) || !promote(w, how)))
 		return DISK_FAILED;
 	/* it has failed also if only its device cannot be made, and is stopped before anybody else
 	 * may have it; but a half copy gets its device when it is whole again */

@@ -104,13 +104,32 @@ static bool declare(struct work *w, const char *)
 	return drbd_declare_empty(w);
 }
 
-/* Events tell of the two disks one after the other: only a look at both at once is sure. */
+/* DRBD has marked blocks as written here alone, or would write the next one alone. */
+static bool writes_alone(const struct drbd *d)
+{
+	return d->disk == DISK_NEWEST && !d->there &&
+	       (d->behind_kib || (d->promoted && d->other_disk == DISK_PARTIAL));
+}
+
+/*
+ * Rule U11c. Connected, the other copy gets everything. Else this one gets a new generation: then
+ * DRBD copies the marked blocks at the next meeting. The step looks for itself, since events tell
+ * of the two disks one after the other.
+ */
 static bool resync(struct work *w, const char *)
 {
 	struct drbd d;
+	bool ahead;
 
-	return !drbd_is_84() ||
-	       (drbd_look(w, &d) && (!plan_is_stuck(&d) || drbd_overwrite_other(w)));
+	if (!drbd_is_84())
+		return true;
+	if (!drbd_look(w, &d))
+		return false;
+	if (!plan_is_stuck(&d) && !writes_alone(&d))
+		return true;
+	if (d.link == LINK_UP && d.resync != RESYNC_OFF)
+		return d.resync != RESYNC_SAME || drbd_overwrite_other(w);
+	return drbd_is_ahead(w, &d, &ahead) && (ahead || (drbd_cut(w, true) && drbd_go_ahead(w)));
 }
 
 static bool connect_it(struct work *w, const char *)

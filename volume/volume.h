@@ -155,6 +155,8 @@ bool drbd_let_go(struct work *work);
 bool drbd_declare_empty(struct work *work);
 /* Of 8.4: begins to copy all data to the other node. */
 bool drbd_overwrite_other(struct work *work);
+/* Of 8.4, when it is cut off: its numbers say from now on that it was written alone. */
+bool drbd_go_ahead(struct work *work);
 /* Where it is promoted: as large as both copies allow. */
 bool drbd_grow(struct work *work);
 

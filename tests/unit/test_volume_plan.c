@@ -84,7 +84,8 @@ TEST(file_84)
 		"7202: cs:StandAlone ro:Secondary/Unknown ds:UpToDate/DUnknown   r-----\n"
 		"    ns:0 nr:0 dw:0 dr:0 al:0 bm:0 lo:0 pe:0 ua:0 ap:0 ep:1 wo:f oos:0\n"
 		"7203: cs:WFConnection ro:Primary/Unknown ds:UpToDate/DUnknown C s-----\n"
-		"7204: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n";
+		"7204: cs:Connected ro:Primary/Secondary ds:UpToDate/UpToDate C r-----\n"
+		"7205: cs:StartingSyncS ro:Secondary/Secondary ds:UpToDate/Outdated C r-----\n";
 	struct drbd d = {0}, none = {0};
 
 	assert_false(events_take_file(text, "1", &d));
@@ -104,6 +105,8 @@ TEST(file_84)
 	assert_true(d.promoted && d.frozen && d.link == LINK_TRIES);
 	assert_true(events_take_file(text, "7204", &d));
 	assert_true(d.promoted && !d.frozen && d.link == LINK_UP && d.resync == RESYNC_SAME);
+	assert_true(events_take_file(text, "7205", &d)); /* a start may come just then (U11c) */
+	assert_true(d.link == LINK_UP && d.resync == RESYNC_OTHER);
 }
 
 /* As `drbdsetup show` of 8.4 and 9 prints it. */

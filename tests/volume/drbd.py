@@ -116,6 +116,7 @@ class Resource:
         self.secret = ''
         self.other_state, self.resync, self.left = 'DUnknown', 'Off', 0
         self.new_uuid_due = False
+        self.marked = 0  # KiB that were written here alone, though its numbers do not say so (rule U11c)
         self.waits = False  # between sites: writes wait when it is cut
         self.peer = False  # 9: it knows the other node
         self.size = 0
@@ -163,6 +164,11 @@ class Resource:
             self.frozen = self.new_uuid_due = True
             self.tell()
             threading.Thread(target=self.ask_about_peer, daemon=True).start()
+        self.tell()
+
+    def hear_late_word(self):
+        """What the other copy said of itself when they met comes only now. It gets no writes from here any more."""
+        self.other_state = 'Inconsistent'
         self.tell()
 
     def ask_about_peer(self):
@@ -239,7 +245,7 @@ class Resource:
             r.in_sync(o)
 
     def in_sync(self, other):
-        self.resync, self.other_state, self.left = 'Established', other.state, 0
+        self.resync, self.other_state, self.left = 'Established', other.state, self.marked
         if self.state == 'UpToDate':
             self.disk.consistent = self.disk.newest = True
             self.disk.peer_old = self.disk.crashed = False
@@ -275,7 +281,7 @@ class Resource:
                 return
             target.disk.history = [target.disk.current, target.disk.history[0]]
             target.disk.current, target.disk.bitmap, source.disk.bitmap = source.disk.current, 0, 0
-            target.state = 'UpToDate'
+            target.state, source.marked = 'UpToDate', 0
             self.kernel.replicate(source)
             source.in_sync(target)
             target.in_sync(source)

@@ -200,7 +200,7 @@ class Standin:
     def replicate(self, source):
         """What is in the volume of one node is in that of the other, too."""
         target = source.other
-        if target and source.disk and target.disk and os.path.exists(source.disk.path):
+        if target and not source.marked and source.disk and target.disk and os.path.exists(source.disk.path):
             for top in source.node.tops.values():
                 if top['loop']:
                     subprocess.run(['blockdev', '--flushbufs', top['loop']], check=False)
@@ -373,6 +373,9 @@ class Standin:
         r.tell()
 
     def new_current_uuid(self, r, *_):
+        if r.link == 'StandAlone':
+            r.disk.new_uuid()
+            return
         if not r.other or r.disk.current != JUST_CREATED or r.other.disk.current != JUST_CREATED:
             raise Refused(10, f'{r.minor}: Failure: (151) can not do that while connected')
         uuid = fresh_uuid()
@@ -380,9 +383,8 @@ class Standin:
             x.disk.current, x.state = uuid, 'UpToDate'
         for x in (r, r.other):
             x.in_sync(x.other)
-        if self.stale_state:  # what the other one said of itself when they met comes only now
-            r.other_state = 'Inconsistent'
-            r.tell()
+        if self.stale_state:
+            r.hear_late_word()
 
     def invalidate_remote(self, r, *_):
         if self.nine or r.resync != 'Established':
