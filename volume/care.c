@@ -387,7 +387,7 @@ static enum step next_order(struct care *v)
 
 	if (step != STEP_NONE &&
 	    (v->let_go.number || (frozen && step != STEP_LET_GO && step != STEP_UNSNAP))) {
-		care_answer(v->agent, v->order.number, "writes to it wait just now: try again");
+		care_answer(v->agent, v->order.number, CARE_WRITES_WAIT);
 		v->order.number = 0;
 	}
 	if (v->let_go.number) {

@@ -9,6 +9,8 @@
 #include "volume/plan.h"
 
 #define PRINTED 8192
+/* Why an order is refused (rule U9c). */
+#define CARE_WRITES_WAIT "writes to it wait just now: try again"
 
 /* A step that failed, or was done just now: it is tried again at `again`. What else is to be done
  * is done. */

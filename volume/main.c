@@ -79,6 +79,12 @@ static bool thaws(const char *action)
 	       strcmp(action, "let-go") == 0;
 }
 
+/* The same for writes that wait for the other site. */
+static bool thaws_site(const char *action)
+{
+	return strcmp(action, "part") == 0 || strcmp(action, "join") == 0;
+}
+
 static int act(struct work *w, const char *action, const struct arguments *a)
 {
 	if (strcmp(action, "start") == 0)
@@ -130,6 +136,7 @@ static int work_on(const char *action, const struct arguments *a)
 			 .lock = -1,
 			 .io_lock = -1,
 			 .thaws = thaws(action),
+			 .thaws_site = thaws_site(action),
 			 .force = a->how.force,
 			 .path = a->path};
 	int r = read_volume(action, a, &volume);
@@ -140,6 +147,8 @@ static int work_on(const char *action, const struct arguments *a)
 			      strerror(-r));
 		return DISK_FAILED;
 	}
+	if (strcmp(action, "stop") == 0)
+		volume_clear_way(&w);
 	r = needs_lock(action) && !work_begin(&w, WORK_LONG_US) ? DISK_FAILED : act(&w, action, a);
 	if (r == 0 ? *w.ended : *w.why)
 		(void)fprintf(stderr, DISK_REASON "%s\n", r == 0 ? w.ended : w.why);

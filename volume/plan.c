@@ -194,6 +194,9 @@ enum step plan_pair(const struct copy *c)
 	if (p->wanted.serves && d->up && !d->promoted && d->disk == DISK_PARTIAL &&
 	    d->link != LINK_UP && p->kept_wall_us)
 		return STEP_RESTORE;
+	/* paused; STEP_ARRANGE would wait for a program that hangs in these writes (U9c) */
+	if (d->frozen && !p->wanted.wait && !p->wanted.link)
+		return STEP_PART;
 	if (!p->arranged)
 		return STEP_ARRANGE;
 	if (*p->wanted.back && strcmp(p->back, p->wanted.back) != 0)

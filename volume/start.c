@@ -64,6 +64,19 @@ bool volume_let_go(struct work *w)
 	       (!d.frozen || (users_end(w) && site_await_cut(w) && drbd_let_go(w)));
 }
 
+void volume_clear_way(struct work *w)
+{
+	struct drbd d;
+
+	w->thaws_site = true;
+	/* frozen copies come first, by VOLUME_LET_GO; what fails here fails in the stop again */
+	if (work_begin(w, WORK_LONG_US) && w->io_lock < 0 && drbd_look(w, &d) && !d.frozen)
+		(void)site_let_go(w);
+	work_end(w);
+	w->thaws_site = false;
+	w->why[0] = '\0';
+}
+
 static int stop(struct work *w, const struct start *how)
 {
 	bool urgent = how->urgent;

@@ -75,6 +75,9 @@ struct work {
 	 * wait (`thaws`) does not take this one, or each would wait for the other (rule U9c). */
 	int io_lock;
 	bool thaws;
+	/* It ends the wait for the other site (rule Y9). Its programs may hang in the copies below,
+	 * so they get io_lock as ever; but if somebody else has that, they do without. */
+	bool thaws_site;
 	bool hung;		    /* the last program was ended by its time limit */
 	bool force;		    /* also if something is lost by it */
 	const char *path;	    /* where a snapshot is to be mounted; NULL: it is not */
@@ -263,6 +266,9 @@ struct start {
 };
 int volume_start(struct work *work, const struct start *how);
 int volume_stop(struct work *work, const struct start *how);
+/* Before a stop waits for the locks: ends writes that wait for the other site, with whoever waits,
+ * since a program that hangs in them keeps io_lock (rule U9c). */
+void volume_clear_way(struct work *work);
 /* What a stop has left to do, if nobody has started it since. */
 bool volume_give_up(struct work *work);
 int volume_find(struct work *work);

@@ -329,6 +329,10 @@ static void take_order(struct watch *w, const struct volume_order *order)
 		go_on(w, order);
 	} else if (!v || order->what > VOLUME_CHECK) {
 		care_answer(w->agent, order->number, "there is no such volume here");
+	} else if (order->what == VOLUME_HOLD &&
+		   (v->copy.drbd.frozen || v->copy.pair.drbd.frozen)) {
+		/* dmsetup would hang in those writes, and leave the device suspended afterwards */
+		care_answer(w->agent, order->number, CARE_WRITES_WAIT);
 	} else if (order->what == VOLUME_HOLD) {
 		begin_hold(w, order, v->copy.settings.name);
 	} else {

@@ -57,11 +57,14 @@ bool work_begin(struct work *w, uint64_t limit_us)
 {
 	ha_time until = ha_time_add(clock_boot(), limit_us);
 
-	if ((w->thaws || take_lock(w, "io-lock", until, &w->io_lock)) &&
-	    take_lock(w, "lock", until, &w->lock))
-		return true;
-	work_end(w);
-	return false;
+	if ((!w->thaws && !w->thaws_site && !take_lock(w, "io-lock", until, &w->io_lock)) ||
+	    !take_lock(w, "lock", until, &w->lock)) {
+		work_end(w);
+		return false;
+	}
+	if (w->thaws_site && !take_lock(w, "io-lock", HA_TIME_ZERO, &w->io_lock))
+		w->why[0] = '\0';
+	return true;
 }
 
 void work_end(struct work *w)
@@ -92,7 +95,9 @@ static int lock_for(const struct work *w, const char *program)
 
 	if (only_looks(program) || w->lock < 0)
 		return 0;
-	return on_top && !w->thaws ? w->io_lock : w->lock;
+	if (!on_top || w->thaws)
+		return w->lock;
+	return w->io_lock < 0 ? 0 : w->io_lock;
 }
 
 /* With a module 8.4, drbdsetup of drbd-utils 9 only runs drbdsetup-84, which doubles the time. */
