@@ -2,6 +2,7 @@
 /* The disks below a file system, as sysfs knows them, and what else stands on them. */
 #include "disk/below.h"
 
+#include "include/lvm.h"
 #include "include/proc.h"
 #include "util/why.h"
 
@@ -168,12 +169,14 @@ static void find_group(const char *volume, char *ret, size_t size)
 int reserve_add_group(struct reserve_disks *disks, const char *volume,
 		      char why[static RESERVE_WHY_SIZE])
 {
-	char group[128], found[4096], *rest = found, *device;
-	const char *argv[] = {"vgs", "--noheadings", "-o", "pv_name", group, NULL};
+	char group[128], filter[LVM_FILTER_SIZE], found[4096], *rest = found, *device;
+	const char *argv[] = {"vgs", "--noheadings", "-o",   "pv_name",
+			      group, "--config",     filter, NULL};
 	struct proc_output output = {.errors_apart = true, .data = found, .size = sizeof found - 1};
 	int r;
 
 	find_group(volume, group, sizeof group);
+	lvm_filter(LVM_HIDE_OURS, filter); /* a replicated volume cannot be reserved */
 	r = proc_run(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv}, &output);
 	found[output.n] = '\0';
 	if (r != 0)

@@ -2,6 +2,7 @@
 #include "disk/mount.h"
 
 #include "disk/below.h"
+#include "include/lvm.h"
 #include "util/cleanup.h"
 #include "util/file.h"
 #include "util/hash.h"
@@ -355,13 +356,20 @@ static void leave_disks(struct work *w)
 
 /* ---- start ---- */
 
-/* `how`: -ay or -an. */
+/* `how`: -ay or -an. Replicated volumes are hidden from LVM, since their writes may wait; if it
+ * fails so, the volume group may be on one of them. */
 static bool activate(const struct work *w, const char *how)
 {
 	const struct mount *v = w->wanted;
-	char *argv[] = {(char[]){"lvchange"}, (char *)how, (char *)v->device, NULL};
+	char filter[LVM_FILTER_SIZE];
+	char *hiding[] = {(char[]){"lvchange"}, (char *)how, (char *)v->device,
+			  (char[]){"--config"}, filter,	     NULL};
+	char *plain[] = {hiding[0], hiding[1], hiding[2], NULL};
 
-	return !v->lvm || run_program(argv) == 0;
+	if (!v->lvm)
+		return true;
+	lvm_filter(LVM_HIDE_OURS, filter);
+	return run_program(hiding) == 0 || run_program(plain) == 0;
 }
 
 static bool find_filesystem(struct work *w, char **ret)

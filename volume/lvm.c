@@ -14,7 +14,7 @@
 #define MOVED "holdfast_moved_"
 /* One for each size that the volume has had, in bytes: there metadata of a pair may be. */
 #define SIZE	"holdfast_size_"
-#define MISSING 5 /* exit status of lvs */
+#define REFUSED 5 /* exit status of LVM: it is not there, or any other failure */
 #define SECTOR	512
 
 uint64_t volume_room(uint64_t bytes)
@@ -64,18 +64,25 @@ static bool has_tag(const char *tags, const char *begin, const char *end)
 	return false;
 }
 
-/* `name`: of a snapshot; "": the copy itself. */
+static bool said_nothing(const struct work *w)
+{
+	return w->said[strspn(w->said, " \n")] == '\0';
+}
+
+/* `name`: of a snapshot; "": the copy itself. It is selected, not named: else lvs would fail in the
+ * same way if it is missing and if the volume group cannot be read. */
 static bool look_at(struct work *w, const char *name, struct copy *ret)
 {
-	char path[192], tags[2048] = "";
+	char select[96], tags[2048] = "";
 	int r;
 
 	*ret = (struct copy){0};
-	find_path(w->v, name, path);
+	(void)snprintf(select, sizeof select, "lv_name=\"%s%s%s\"", w->v->resource,
+		       *name ? "." : "", name);
 	r = work_run(w, WORK_LONG_US,
 		     WORDS("lvs", "--noheadings", "--nosuffix", "--units", "b", "--separator", " ",
-			   "--options", "lv_size,lv_tags", path));
-	if (r == MISSING)
+			   "--options", "lv_size,lv_tags", "--select", select, w->v->group));
+	if (r == 0 && said_nothing(w))
 		return true;
 	/* NOLINTNEXTLINE(cert-err34-c) */
 	if (r != 0 || sscanf(w->said, " %" SCNu64 " %2047s", &ret->bytes, tags) < 1)
@@ -214,6 +221,16 @@ bool lvm_open_snapshot(struct work *w, const char *name, char ret[static LVM_PAT
 		  "--ignoreactivationskip", path);
 }
 
+/* LVM works, and knows no such volume group: so no copy could be made in it. */
+static bool has_no_group(struct work *w)
+{
+	char select[VOLUME_LVM_SIZE + 16];
+
+	(void)snprintf(select, sizeof select, "vg_name=\"%s\"", w->v->group);
+	return work_run(w, WORK_LONG_US, WORDS("vgs", "--noheadings", "--select", select)) == 0 &&
+	       said_nothing(w);
+}
+
 /* LVM ends with the same status whether it is gone already, or in use. "": the copy itself. */
 bool lvm_remove_snapshot(struct work *w, const char *name)
 {
@@ -223,7 +240,7 @@ bool lvm_remove_snapshot(struct work *w, const char *name)
 
 	find_path(w->v, name, path);
 	r = work_run(w, WORK_LONG_US, WORDS("lvremove", "--yes", path));
-	if (r == 0 || (r == MISSING && look_at(w, name, &left) && !left.exists))
+	if (r == 0 || (r == REFUSED && (look_at(w, name, &left) ? !left.exists : has_no_group(w))))
 		return true;
 	return work_fail(w, "cannot remove %.60s: is it in use?", path);
 }

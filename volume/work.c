@@ -2,6 +2,7 @@
 /* Runs the programs of LVM, DRBD and the device mapper for one volume: locks, limits, failures. */
 #include "volume/volume.h"
 
+#include "include/lvm.h"
 #include "util/clock.h"
 
 #include <errno.h>
@@ -14,14 +15,6 @@
 
 #define TRY_NS	  20000000L
 #define ARGUMENTS 30
-
-/*
- * LVM reads every disk that it finds: one of ours whose writes wait would hold it up (rule U9c).
- * No "a|.*|" at the end: one name that is accepted, as /dev/block/147:7, outweighs all others.
- */
-#define LVM_CONFIG                                                         \
-	"devices{filter=[\"r|^/dev/drbd|\",\"r|^/dev/mapper/holdfast-|\"," \
-	"\"r|^/dev/holdfast/|\"]} report{time_format=\"%s\"}"
 
 bool work_fail(struct work *w, const char *format, ...)
 {
@@ -81,6 +74,17 @@ static bool is_lvm(const char *program)
 	return strncmp(program, "lv", 2) == 0 || strncmp(program, "vg", 2) == 0;
 }
 
+/* Made once: this process does one step. */
+static const char *lvm_config(void)
+{
+	static const char times[] = "report{time_format=\"%s\"} ";
+	static char config[sizeof times + LVM_FILTER_SIZE];
+
+	if (!*config)
+		lvm_filter(LVM_HIDE_ALL, stpcpy(config, times));
+	return config;
+}
+
 static bool only_looks(const char *program)
 {
 	return strcmp(program, "lvs") == 0 || strcmp(program, "vgs") == 0;
@@ -137,7 +141,7 @@ int work_run(struct work *w, uint64_t limit_us, const char *const argv[])
 		words[n] = argv[n];
 	if (is_lvm(argv[0])) {
 		words[n++] = "--config";
-		words[n++] = LVM_CONFIG;
+		words[n++] = lvm_config();
 	}
 	words[n] = NULL;
 	r = proc_run(&program, &output);

@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 
 #include "scsi_target.h"
+#include "include/lvm.h"
 #include "tests/unit/test.h"
 
 struct fixture {
@@ -378,7 +379,7 @@ TEST(reserved_group, setup, teardown)
 	assert_true(reserve_add_disks(&disks, f->folder, f->why) < 0);
 	assert_non_null(strstr(f->why, " is no disk"));
 
-	do_(f, "{ echo '#!/bin/sh'; echo \"echo \\$4 >>$PWD/asked; echo '  '$L\"; } >vgs && "
+	do_(f, "{ echo '#!/bin/sh'; echo \"echo \\$4 \\$5 >>$PWD/asked; echo '  '$L\"; } >vgs && "
 	       "chmod +x vgs");
 	snprintf(path, sizeof path, "%s:%s", f->folder, getenv("PATH"));
 	assert_int_equal(setenv("PATH", path, 1), 0);
@@ -386,7 +387,33 @@ TEST(reserved_group, setup, teardown)
 	assert_int_equal(reserve_add_group(&group, "/dev/mapper/my--vg-da--ta", f->why), 0);
 	assert_int_equal(group.n, 1);
 	assert_string_equal(group.name[0], disks.name[0]);
-	do_(f, "test \"$(cat asked)\" = \"$(printf 'my-vg\\nmy-vg')\"");
+	do_(f, "test \"$(cat asked)\" = \"$(printf 'my-vg --config\\nmy-vg --config')\"");
+}
+
+/* The administrator's filter stays, in the form that lvmconfig 2.03.16 prints. */
+TEST(filter_of_lvm, setup, teardown)
+{
+	static const struct {
+		const char *set, *begin, *end;
+	} rows[] = {
+		{"", "devices{filter=", "holdfast/|\"]}"},
+		{"global_filter=[\"r|x|\"]", "devices{filter=", "holdfast/|\"]}"},
+		{"filter=[\"r|x|\"]", "devices{global_filter=", "holdfast/|\"]}"},
+		{"filter=[\"a|x|\",\"r|.*|\"]\nglobal_filter=\"r|y|\"",
+		 "devices{filter=", "holdfast/|\",\"a|x|\",\"r|.*|\"]}"},
+	};
+	struct fixture *f = *state;
+	char path[512], filter[LVM_FILTER_SIZE];
+
+	do_(f, "printf '#!/bin/sh\\necho \"$FILTERS\"; exit 5\\n' >lvmconfig; chmod +x lvmconfig");
+	snprintf(path, sizeof path, "%s:%s", f->folder, getenv("PATH"));
+	assert_int_equal(setenv("PATH", path, 1), 0);
+	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		assert_int_equal(setenv("FILTERS", rows[i].set, 1), 0);
+		lvm_filter(LVM_HIDE_OURS, filter);
+		assert_memory_equal(filter, rows[i].begin, strlen(rows[i].begin));
+		assert_string_equal(filter + strlen(filter) - strlen(rows[i].end), rows[i].end);
+	}
 }
 
 /* A logical volume appears when it is activated. This machine may have none: a script does it. */
@@ -397,7 +424,8 @@ TEST(lvm, setup, teardown)
 
 	do_(f,
 	    "echo 'case $1 in -ay) ln -s '$L' $2;; *) test ! -e $2.lost && rm -f $2;; esac' >lv");
-	do_(f, "{ echo '#!/bin/sh'; cat lv; } >lvchange");
+	do_(f, "echo 'echo $4 >>$2.hidden; test \"$4\" -a -e $2.on-volume && exit 5' >first");
+	do_(f, "{ echo '#!/bin/sh'; cat first lv; } >lvchange");
 	do_(f, "printf '#!/bin/sh\\nrm %s/volume\\n' $PWD >dmsetup; chmod +x lvchange dmsetup");
 	snprintf(path, sizeof path, "%s:%s", f->folder, getenv("PATH"));
 	assert_int_equal(setenv("PATH", path, 1), 0);
@@ -410,6 +438,9 @@ TEST(lvm, setup, teardown)
 	assert_int_equal(stop(f), MOUNT_DONE);
 	assert_int_equal(access(volume, F_OK), -1);
 	assert_int_equal(stop(f), MOUNT_DONE);
+	/* LVM never reads replicated volumes (rule U9c), unless the volume group is on one */
+	do_(f, "test -s volume.hidden && ! grep -v /dev/drbd volume.hidden");
+	do_(f, "touch volume.on-volume");
 	assert_int_equal(start(f), MOUNT_DONE);
 	do_(f, "touch volume.lost"); /* its disk: LVM knows it no more */
 	assert_int_equal(stop(f), MOUNT_DONE);

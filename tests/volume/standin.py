@@ -21,19 +21,25 @@ from between import Between
 from drbd import JUST_CREATED, Refused, Resource, Volume, fresh_uuid
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-TOOLS = ['drbdsetup', 'drbdsetup-84', 'drbdmeta', 'dmsetup', 'dd', 'lvs', 'lvcreate', 'lvchange', 'lvextend', 'lvremove', 'vgs']
+TOOLS = ['drbdsetup', 'drbdsetup-84', 'drbdmeta', 'dmsetup', 'dd', 'lvs', 'lvcreate', 'lvchange', 'lvextend', 'lvremove', 'lvmconfig', 'vgs']
 EXTENT = 4 << 20
 
 
-def reads_frozen(node, argv):
-    """LVM reads a device unless a name of it is rejected and none is accepted; for each name the first pattern that fits counts."""
-    patterns = re.findall(r'"([ar])\|(.*?)\|"', argv[argv.index('--config') + 1])
-    for r in node.resources.values():
-        verdicts = {next((verdict for verdict, pattern in patterns if re.search(pattern, name)), None)
-                    for name in (f'/dev/drbd{r.minor}', f'/dev/block/147:{r.minor}')}
-        if r.frozen and ('a' in verdicts or 'r' not in verdicts):
-            return True
-    return False
+def reads(node, argv, *names):
+    """LVM reads a device that passes both filters; one that the command names takes the place of that in its files. A device passes
+    unless a name of it is rejected and none is accepted; for each name the first pattern that fits counts."""
+    given = dict(re.findall(r'(\w*filter)=(\[.*?"\])', argv[argv.index('--config') + 1]))
+    for text in (node.filters | given).values():
+        patterns = re.findall(r'"([ar])\|(.*?)\|"', text)
+        verdicts = {next((verdict for verdict, pattern in patterns if re.search(pattern, name)), None) for name in names}
+        if 'r' in verdicts and 'a' not in verdicts:
+            return False
+    return True
+
+
+def reads_what_hangs(node, argv):
+    return (node.disk_hangs and reads(node, argv, '/dev/sdx') or
+            any(r.frozen and reads(node, argv, f'/dev/drbd{r.minor}', f'/dev/block/147:{r.minor}') for r in node.resources.values()))
 
 
 class Node:
@@ -45,7 +51,9 @@ class Node:
         self.pools, self.pool_percent = {'pool'}, 12.5  # used
         self.free = 512 << 20  # of the volume group
         self.count, self.trouble = 0, None  # commands until now; (how, which of them)
-        self.disk_hangs = False  # one that has nothing to do with volumes
+        self.disk_hangs = False  # /dev/sdx, which has nothing to do with volumes
+        self.filters = {}  # the administrator's, in lvm.conf
+        self.group_fails = False  # LVM cannot read or lock the volume group
         self.hangs = None  # a program that always does
         self.opened = set()  # logical volumes that somebody uses
         self.log = []
@@ -233,7 +241,7 @@ class Standin:
         node.count += 1
         node.log.append((tool, *argv))
         how = node.trouble[0] if node.trouble and node.trouble[1] == node.count else ''
-        if how == 'hang' or tool == node.hangs or tool in ('lvs', 'vgs') and (node.disk_hangs or reads_frozen(node, argv)):
+        if how == 'hang' or tool == node.hangs or tool in ('lvs', 'vgs') and reads_what_hangs(node, argv):
             time.sleep(1000)
         if how == 'fail':
             return 20, f'{tool}: it was told to fail'
@@ -462,17 +470,25 @@ class Standin:
 
     def lvs(self, node, argv):
         words, options = self.options(argv)
+        if node.group_fails or words[0].partition('/')[0] != 'vg0':
+            raise Refused(5, f'  Cannot process volume group {words[0]}')
         if 'data_percent' in options['--options']:
             return f'  {64 << 20} {node.pool_percent:.2f}'
-        if '--select' in options:
-            origin = options['--select'].partition('=')[2]
+        key, _, value = options['--select'].partition('=')
+        if key == 'origin':
             return '\n'.join(f'  {os.path.basename(p)} {v.time} {",".join(sorted(v.tags))}' for p, v in node.volumes.items()
-                             if p.startswith(words[0]) and v.origin == origin)
-        v = self.volume(node, words[0])
-        return f'  {v.size} {",".join(sorted(v.tags))}'
+                             if p.startswith(words[0]) and v.origin == value)
+        v = node.volumes.get(words[0] + '/' + value.strip('"'))
+        return v and f'  {v.size} {",".join(sorted(v.tags))}'
 
     @staticmethod
-    def vgs(node, _):
+    def lvmconfig(node, _):
+        return '\n'.join(f'{key}={value}' for key, value in node.filters.items())
+
+    def vgs(self, node, argv):
+        options = self.options(argv)[1]
+        if '--select' in options:
+            return '  vg0' if options['--select'] == 'vg_name="vg0"' else ''
         return f'  {1 << 30} {node.free}'
 
     def lvcreate(self, node, argv):
@@ -514,6 +530,8 @@ class Standin:
         os.truncate(v.path, v.size)
 
     def lvremove(self, node, argv):
+        if node.group_fails:
+            raise Refused(5, '  Cannot process volume group vg0')
         if argv[1] in node.opened:
             raise Refused(5, f'  Logical volume {argv[1]} in use.')
         words, _ = self.options(argv)

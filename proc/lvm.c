@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * LVM has two filters, and reads a device that passes both. A filter that a command names takes the
+ * place of that in lvm.conf. So ours is the one that the administrator has not set; if he has set
+ * both, our patterns stand before his. Ours never end with "a|.*|": one name of a device that is
+ * accepted, as /dev/dm-3, outweighs all others.
+ */
+#include "include/lvm.h"
+
+#include "include/proc.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define LIMIT_US (10 * USEC_PER_SEC)
+
+/* In lines such as filter=["a|x|","r|y|"] or filter="r|y|": the patterns; NULL: it is not set. */
+static const char *find_patterns(const char *said, const char *key, int *ret_n)
+{
+	const char *at = strstr(said, key);
+	size_t n;
+
+	if (!at)
+		return NULL;
+	at += strlen(key);
+	n = strcspn(at, "\n");
+	*ret_n = (int)(*at == '[' && n >= 2 ? n - 2 : n);
+	return at + (*at == '[');
+}
+
+void lvm_filter(const char *minors, char ret[static LVM_FILTER_SIZE])
+{
+	const char *argv[] = {"lvmconfig", "devices/filter", "devices/global_filter", NULL};
+	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv,
+					     .limit_us = LIMIT_US};
+	char said[16384] = "\n";
+	struct proc_output output = {
+		.errors_lost = true, .data = said + 1, .size = sizeof said - 2};
+	const char *key = "filter", *his = NULL;
+	int n = 0, n_global;
+
+	/* it fails if one of the two is not set, and tells the other one all the same */
+	if (proc_run(&program, &output) >= 0)
+		his = find_patterns(said, "\nfilter=", &n);
+	if (his && !find_patterns(said, "\nglobal_filter=", &n_global)) {
+		key = "global_filter";
+		n = 0;
+	}
+	(void)snprintf(ret, LVM_FILTER_SIZE,
+		       "devices{%s=[\"r|^/dev/drbd%s$|\",\"r|^/dev/block/147:%s$|\","
+		       "\"r|^/dev/mapper/holdfast-|\",\"r|^/dev/holdfast/|\"%s%.*s]}",
+		       key, minors, minors, n ? "," : "", n, n ? his : "");
+}
