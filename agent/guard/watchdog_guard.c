@@ -149,8 +149,11 @@ enum guard_news guard_serve(struct guard *guard, const struct guard_look *look)
 		return GUARD_DISARMED;
 	}
 	if (guard->silent) {
+		enum guard_news news;
+
 		guard->silent = false;
-		return feed_now(guard, look) == GUARD_FAILING ? GUARD_FAILING : GUARD_SERVED;
+		news = feed_now(guard, look);
+		return news == GUARD_FAILING || news == GUARD_SILENT ? news : GUARD_SERVED;
 	}
 	return ha_time_reached(guard->next, now) ? feed_now(guard, look) : GUARD_SAME;
 }

@@ -302,6 +302,11 @@ TEST(fed_too_late, setup)
 	device.feed_takes_us = 0;
 	assert_int_equal(serve(&g, true, true, 0), GUARD_SERVED);
 	assert_int_equal(device.timeout_s, 10);
+
+	/* a new lease ends the silence, but is over as well by the time of the feeding */
+	assert_int_equal(serve(&g, true, false, now.us), GUARD_SILENT);
+	device.feed_takes_us = 2 * SECOND;
+	assert_int_equal(serve(&g, true, false, now.us + SECOND), GUARD_SILENT);
 }
 
 /* W1, W3: what it really takes counts. */
