@@ -17,6 +17,7 @@
 #include <systemd/sd-bus.h>
 
 #define LOGIND_TIMEOUT_US (10 * USEC_PER_SEC)
+#define SYNC_US		  (10 * USEC_PER_SEC)
 /* The pause until a failed action is tried again; twice as long after each failure. */
 #define AGAIN_MIN_US (10 * USEC_PER_SEC)
 #define AGAIN_MAX_US (300 * USEC_PER_SEC)
@@ -266,10 +267,22 @@ static int ask_logind(const char *method)
 	return r < 0 ? r : 0;
 }
 
+static int write_caches(int, char **)
+{
+	sync();
+	return 0;
+}
+
+/* Another process syncs: that never ends while a volume is frozen, or a disk hangs. */
 static int ask_kernel(const char *word, int command)
 {
+	char *argv[] = {(char[]){"sync"}, NULL};
+	const struct proc_program program = {
+		.name = "sync", .argv = argv, .here = write_caches, .limit_us = SYNC_US};
+
 	log_warning("asking the kernel for %s, without stopping the system first", word);
-	sync();
+	if (proc_run(&program, NULL) != 0)
+		log_warning("not all cached data could be written to the disks");
 	if (reboot(command) < 0)
 		return -errno;
 	return 0;

@@ -6,10 +6,14 @@
 #include "tests/unit/test.h"
 #include "util/clock.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/reboot.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
+#include <systemd/sd-bus.h>
 #include <unistd.h>
 
 #define PATIENCE_US (30 * USEC_PER_SEC)
@@ -138,4 +142,40 @@ TEST(not_of_a_node_that_takes_part, setup, teardown)
 	until_it_has_ended(f);
 	assert_int_equal(last_said(f)->id, EVENT_FINAL_IMPOSSIBLE);
 	assert_false(is_due(f));
+}
+
+/* ---- holdfastd --power, on a machine without logind where writes to a volume wait ---- */
+
+#define REBOOTED 42
+#define NOBODY	 65534
+
+int sd_bus_open_system(sd_bus **)
+{
+	return -ENOENT;
+}
+
+void sync(void)
+{
+	(void)sleep(2 * PATIENCE_US / USEC_PER_SEC);
+}
+
+int reboot(int)
+{
+	_exit(REBOOTED);
+}
+
+TEST(sync_hangs)
+{
+	char *argv[] = {(char[]){"--power"}, (char[]){"reboot"}, NULL};
+	pid_t pid = fork();
+	int status;
+
+	if (pid == 0) {
+		(void)alarm(PATIENCE_US / USEC_PER_SEC);
+		/* whatever goes wrong here, it has no right to reboot this machine */
+		_exit(getuid() != 0 || setuid(NOBODY) == 0 ? power_main(2, argv) : EXIT_FAILURE);
+	}
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_true(WIFEXITED(status));
+	assert_int_equal(WEXITSTATUS(status), REBOOTED);
 }
