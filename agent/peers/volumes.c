@@ -31,7 +31,7 @@
 struct copy {
 	struct volume_report report; /* id 0: nothing */
 	struct snapshots snapshots;
-	bool troubled; /* an event says so */
+	char said[VOLUME_PROBLEM_SIZE]; /* the problem that the last event has told; "": none */
 	ha_time said_at;
 	ha_time frozen_at; /* writes wait since then; HA_TIME_ZERO: they do not */
 };
@@ -171,31 +171,39 @@ static void tell_core(struct volumes *v, uint8_t index, const struct volume_repo
 		end->said = serves;
 }
 
-/* An event when a copy begins to have a problem, or another one a while later, and when it ends. */
-static void say_trouble(struct volumes *v, uint8_t index, struct copy *copy, const char *before)
+/* An event is due when a copy begins to have a problem, and when that ends: at once. For one that
+ * follows another: a while after the last event. */
+static ha_time trouble_due(const struct copy *copy)
+{
+	if (strcmp(copy->report.problem, copy->said) == 0)
+		return HA_TIME_NEVER;
+	return *copy->report.problem && *copy->said ? ha_time_add(copy->said_at, SAY_AGAIN_US)
+						    : HA_TIME_ZERO;
+}
+
+static void say_trouble(struct volumes *v, struct copy *copy, ha_time now)
 {
 	const char *problem = copy->report.problem;
-	ha_time now = clock_boot();
+	int index;
 
-	if (*problem ? copy->troubled && (strcmp(problem, before) == 0 ||
-					  ha_time_since(now, copy->said_at) < SAY_AGAIN_US)
-		     : !copy->troubled)
+	if (!ha_time_reached(trouble_due(copy), now))
 		return;
-	copy->troubled = *problem != '\0';
+	memcpy(copy->said, problem, sizeof copy->said);
 	copy->said_at = now;
-	host_say(v->host, *problem ? EVENT_VOLUME_PROBLEM : EVENT_VOLUME_WORKS, index, 0, problem);
+	index = find_volume(v, copy->report.id);
+	if (index >= 0)
+		host_say(v->host, *problem ? EVENT_VOLUME_PROBLEM : EVENT_VOLUME_WORKS,
+			 (uint64_t)index, 0, problem);
 }
 
 static void take_report(struct volumes *v, struct volume_report *report)
 {
 	int index = find_volume(v, report->id);
 	struct copy *copy = report->id ? find_copy(v, report->id) : NULL;
-	char before[VOLUME_PROBLEM_SIZE];
 
 	report->problem[sizeof report->problem - 1] = '\0';
 	if (index < 0 || !copy || report->copy >= COPY_STATE_COUNT_)
 		return; /* it was configured a moment ago */
-	memcpy(before, copy->report.problem, sizeof before);
 	copy_events_say(v->host, (uint8_t)index, &copy->report, report);
 	copy->report = *report;
 	if (report->copy != COPY_UNKNOWN) /* else only the problem counts */
@@ -204,7 +212,7 @@ static void take_report(struct volumes *v, struct volume_report *report)
 		copy->frozen_at = HA_TIME_ZERO;
 	else if (copy->frozen_at.us == 0)
 		copy->frozen_at = clock_boot();
-	say_trouble(v, (uint8_t)index, copy, before);
+	say_trouble(v, copy, clock_boot());
 }
 
 /* Tells the core again if it has changed whether this site has the volume in use. */
@@ -423,9 +431,12 @@ void volumes_reload(struct volumes *v)
 ha_time volumes_deadline(const struct volumes *v)
 {
 	bool looks = ha_time_before(v->links.looked_at, v->look_until);
+	ha_time due = looks ? ha_time_add(v->links.looked_at, LINKS_US) : HA_TIME_NEVER;
 
-	return ha_time_min(companion_deadline(&v->process),
-			   looks ? ha_time_add(v->links.looked_at, LINKS_US) : HA_TIME_NEVER);
+	for (size_t i = 0; i < VOLUMES_MAX; i++)
+		if (v->copies[i].report.id)
+			due = ha_time_min(due, trouble_due(&v->copies[i]));
+	return ha_time_min(due, companion_deadline(&v->process));
 }
 
 void volumes_links_changed(struct volumes *v, ha_time now)
@@ -499,8 +510,12 @@ void volumes_dispatch(struct volumes *v, ha_time now)
 {
 	companion_dispatch(&v->process, now);
 	look_at_links(v, now);
-	for (size_t i = 0; i < VOLUMES_MAX; i++)
+	for (size_t i = 0; i < VOLUMES_MAX; i++) {
+		if (!v->copies[i].report.id)
+			continue;
 		let_go(v, &v->copies[i], now);
+		say_trouble(v, &v->copies[i], now);
+	}
 }
 
 /* ---- to the program ---- */

@@ -157,6 +157,7 @@ TEST(reports, setup, teardown)
 {
 	struct fixture *f = *state;
 	struct core_event e = next(f);
+	ha_time later;
 
 	assert_int_equal(e.type, CORE_EVENT_VOLUME);
 	assert_int_equal(e.volume.volume, 1);
@@ -176,6 +177,12 @@ TEST(reports, setup, teardown)
 	assert_int_equal(f->w.said[1].id, EVENT_VOLUME_GROWN);
 	assert_int_equal(f->w.said[1].arg[1], 2 * GIB);
 	assert_int_equal(f->w.n_said, 2); /* another problem is not told so soon */
+	later = volumes_deadline(f->volumes);
+	assert_true(ha_time_since(later, clock_boot()) <= 60 * USEC_PER_SEC);
+	volumes_dispatch(f->volumes, later); /* but then, if it lasts; and once */
+	volumes_dispatch(f->volumes, ha_time_add(later, 600 * USEC_PER_SEC));
+	assert_int_equal(f->w.n_said, 3);
+	assert_string_equal(f->w.said[2].text, "deleted n1 n2 32 pool");
 	f->config.n_volumes = 0;
 	volumes_reload(f->volumes);
 	assert_null(volumes_report(f->volumes, 3));
