@@ -19,6 +19,8 @@
 #define VOLUME_DEVICES "/dev/holdfast/volume/"
 /* Below the run directory: what `holdfast-volume watch` tells the other ones. */
 #define VOLUME_FOLDER "volumes"
+/* There, behind the id of a volume: its settings. */
+#define VOLUME_NOTE ".volume"
 
 /* Exit statuses of `holdfast-volume start, stop, find, look`, and the mark before a reason, are
  * those of include/disk.h. */
@@ -88,6 +90,9 @@ struct volume_settings {
 	 * earlier one has left, once for each such number. */
 	uint64_t moved;
 	bool first; /* of the two nodes: just one of them is */
+	/* Of the addresses, from 1. The program keeps it for the next agent, as a line "link=2" of
+	 * the file VOLUME_NOTE (rule U9b). */
+	uint8_t link;
 };
 
 /*

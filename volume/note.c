@@ -29,7 +29,7 @@ static const struct {
 } lines[] = {LINE(id),	    LINE(name),	      LINE(bytes),	 LINE(group),  LINE(pool),
 	     LINE(here),    LINE(there),      LINE(peer),	 LINE(secret), LINE(first),
 	     LINE(told),    LINE(pair),	      LINE(serves),	 LINE(sync),   LINE(wait),
-	     LINE(discard), LINE(site_first), LINE(site_secret), LINE(moved)};
+	     LINE(discard), LINE(site_first), LINE(site_secret), LINE(moved),  LINE(link)};
 #define LINES (sizeof lines / sizeof *lines)
 
 static void print_address(const struct sockaddr_storage *address, unsigned int port,
@@ -119,13 +119,14 @@ void volume_describe(const struct volume_settings *s, const struct volume_pair *
 	print_address(&s->copy[1].address, port, ret->there);
 	(void)snprintf(ret->moved, sizeof ret->moved, "%" PRIu64, s->moved);
 	ret->first[0] = s->first ? '1' : '0';
+	(void)snprintf(ret->link, sizeof ret->link, "%u", s->link);
 	describe_pair(pair, ret);
 	name_parts(ret, folder);
 }
 
 static void find_path(const struct volume *v, char ret[static PATH_MAX])
 {
-	(void)snprintf(ret, PATH_MAX, "%s/%s.volume", v->folder, v->id);
+	(void)snprintf(ret, PATH_MAX, "%s/%s" VOLUME_NOTE, v->folder, v->id);
 }
 
 int volume_write(const struct volume *v)

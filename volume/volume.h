@@ -26,6 +26,7 @@ struct volume {
 	uint64_t size;	/* `bytes` */
 	char moved[24]; /* number of the move that brought this copy here (rule U17); "0": none */
 	char first[2];	/* "1": of the two nodes this one does what only one should */
+	char link[4];	/* for the next agent */
 	/* what another site has to do with it (struct volume_pair); "1": so it is */
 	char told[2];		     /* the agent has said so */
 	char pair[VOLUME_PAIR_SIZE]; /* "": it is not paired */

@@ -61,6 +61,12 @@ static uint8_t choose(struct copy_link *l, const struct copy_link_facts *f, ha_t
 	return ha_time_since(now, l->heard_since[best]) >= BACK_US ? best : l->link;
 }
 
+/* Nothing tells where the other node is: mostly on the best link that is heard. */
+static uint8_t guess(const struct copy_link *l, const struct copy_link_facts *f)
+{
+	return f->hears ? best_of(l, f, f->hears) : l->wished;
+}
+
 bool copy_link_choose(struct copy_link *l, const struct copy_link_facts *f, ha_time now)
 {
 	uint8_t before = l->link;
@@ -81,13 +87,20 @@ bool copy_link_choose(struct copy_link *l, const struct copy_link_facts *f, ha_t
 		l->avoided = 0;
 		if (has(f->heard, l->wished) || !has(f->heard, l->link))
 			l->link = l->wished;
-		if (first && f->hears) /* a former agent has mostly connected it there */
-			l->link = best_of(l, f, f->hears);
+		/* DRBD may be connected still: a cut would make writes wait for this agent */
+		if (first)
+			l->link = f->former && f->former <= f->n ? f->former - 1 : guess(l, f);
+		l->inherited = first && f->former && l->link != l->wished;
+	} else if (l->inherited && f->apart) {
+		l->inherited = false;
+		l->link = guess(l, f);
 	} else if (!f->late) {
 		l->link = choose(l, f, now);
 	}
 	l->chosen = true;
-	if (l->link != before)
+	if (l->link != before) {
 		l->tried_at = now;
+		l->inherited &= first;
+	}
 	return !first && l->link != before;
 }

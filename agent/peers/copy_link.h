@@ -13,6 +13,7 @@
 
 struct copy_link {
 	bool chosen;
+	bool inherited;	      /* `link` is that of the last agent, and not the best one */
 	uint8_t link, wished; /* from 0; `wished` was the best one by the configuration */
 	uint8_t heard;
 	ha_time heard_since[LINKS_MAX];
@@ -25,8 +26,10 @@ struct copy_link_facts {
 	uint8_t heard;		     /* bit k: each node hears the other one by link k */
 	uint8_t hears;		     /* this one does; the other one may not have said so yet */
 	uint64_t silence_us;	     /* since it has said anything */
-	bool late; /* on all links: they go down one after the other, and none has failed */
+	bool late;	/* on all links: they go down one after the other, and none has failed */
+	uint8_t former; /* the link that the last agent had chosen, from 1; 0: not known */
 	bool connected;
+	bool apart; /* known not to be connected */
 	bool tries; /* it may be connected, and the other copy is there */
 	bool leads; /* of the two nodes this one stays where it is */
 };

@@ -4,9 +4,13 @@
 #include "include/copies.h"
 #include "util/clock.h"
 #include "util/digest.h"
+#include "util/file.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+
+#define NOTE_MAX 4096
 
 int copy_links_own(const struct host *host, const struct volume_config *volume)
 {
@@ -78,6 +82,26 @@ static bool can_connect(uint8_t copy)
 	return copy == COPY_WHOLE || copy == COPY_OLD || copy == COPY_PARTIAL;
 }
 
+/* The link that an agent has told last since this node was booted, from 1; 0: none. */
+static uint8_t read_former(const struct host *host, uint32_t id)
+{
+	static const char key[] = "\nlink=";
+	_cleanup_free_ char *text = NULL;
+	char path[PATH_MAX];
+	const char *line;
+	uint8_t link;
+	size_t n;
+
+	(void)snprintf(path, sizeof path, "%s/" VOLUME_FOLDER "/%" PRIu32 VOLUME_NOTE,
+		       host->config->run_directory, id);
+	if (file_load(path, NOTE_MAX, &text, &n, NULL) < 0)
+		return 0;
+	line = strstr(text, key);
+	link = line ? (uint8_t)strtoul(line + strlen(key), NULL, 10) : 0;
+	explicit_bzero(text, n); /* it has the secret of the link */
+	return link;
+}
+
 bool copy_links_choose(struct copy_links *links, const struct host *host, uint8_t index,
 		       const struct volume_report *report)
 {
@@ -90,6 +114,9 @@ bool copy_links_choose(struct copy_links *links, const struct host *host, uint8_
 	struct core_peer_info peer;
 
 	facts.n = config_copy_links(host->config, volume, facts.links);
+	facts.apart = report && report->copy != COPY_UNKNOWN && !report->connected;
+	if (!links->volume[i].choice.chosen)
+		facts.former = read_former(host, volume->id);
 	if (host->core) {
 		facts.hears = core_paths(host->core, self, other);
 		facts.heard = facts.hears & core_paths(host->core, other, self);
@@ -138,6 +165,7 @@ void copy_links_settings(struct copy_links *links, const struct host *host,
 		.bytes = volume->bytes,
 		.moved = volume->to && strcmp(volume->to, self) == 0 ? volume->moved_s : 0,
 		.first = place == 0,
+		.link = (uint8_t)(link + 1),
 	};
 	memcpy(ret->name, volume->name, NAME_SIZE);
 	(void)snprintf(ret->group, sizeof ret->group, "%s", config->storage.volume_group);

@@ -49,6 +49,7 @@ static void run(struct pair *p, uint64_t seconds)
 		p->now = ha_time_add(p->now, STEP_US);
 		for (int k = 0; k < 2; k++) {
 			p->side[k].facts.connected = connected;
+			p->side[k].facts.apart = !connected;
 			p->moves += copy_link_choose(&p->side[k].link, &p->side[k].facts, p->now);
 		}
 	}
@@ -226,5 +227,32 @@ TEST(successor)
 		assert_int_equal(new->link.link, 1);
 		p.now = ha_time_add(p.now, STEP_US);
 		new->facts.silence_us += STEP_US;
+	}
+}
+
+/* An agent is restarted while the copies are connected by another link than the best one, which
+ * works again. Found by make soak-volume. */
+TEST(restart)
+{
+	for (int lasts = 0; lasts < 2; lasts++) {
+		struct pair p = make();
+		struct side *new = &p.side[0];
+
+		hear(&p, 5);
+		run(&p, 5);
+		hear(&p, 7);
+		run(&p, 10);
+		new->link = (struct copy_link){0};
+		new->facts.former = 1;
+		assert_false(copy_link_choose(&new->link, &new->facts, p.now));
+		if (lasts) {
+			run(&p, 15);
+			assert_link(&p, 0, 0);
+			run(&p, 6); /* the other node goes back, and this one follows at once */
+		} else {
+			p.side[1].link.link = 1; /* it has gone back meanwhile */
+			run(&p, 1);
+		}
+		assert_link(&p, 1, 1 + lasts);
 	}
 }

@@ -5,12 +5,14 @@
 #include "tests/unit/host_world.h"
 #include "tests/unit/test.h"
 #include "util/clock.h"
+#include "util/file.h"
 #include "util/program.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define PATIENCE_US (20 * USEC_PER_SEC)
@@ -61,6 +63,7 @@ static int be_program(void)
 		} else if (got.kind == VOLUME_MESSAGE_SETTINGS) {
 			report.id = got.settings.id;
 			report.bytes = got.settings.bytes;
+			report.pool_bytes = got.settings.copy[0].address.ss_family;
 			(void)snprintf(report.problem, sizeof report.problem, "%s%s %s %zu %s",
 				       got.settings.wanted == VOLUME_IN_USE ? "" : "deleted ",
 				       got.settings.copy[0].name, got.settings.copy[1].name,
@@ -263,6 +266,28 @@ TEST(moves, setup, teardown)
 	volumes_reload(f->volumes);
 	(void)next(f);
 	tell_pair(f);
+}
+
+/* Rule U9b: the last agent had gone to the second link, and DRBD is still connected there. */
+TEST(inherits_link, setup, teardown)
+{
+	static const struct hb_keys keys = {.n = 1};
+	struct fixture *f = *state;
+	char run[] = "/tmp/hf-link-XXXXXX", folder[64], note[80];
+
+	assert_non_null(mkdtemp(run));
+	(void)snprintf(folder, sizeof folder, "%s/" VOLUME_FOLDER, run);
+	(void)snprintf(note, sizeof note, "%s/3.volume", folder);
+	assert_int_equal(mkdir(folder, 0700), 0);
+	assert_int_equal(file_put(note, "id=3\nlink=2\n", 12, NULL), 0);
+	f->config.run_directory = run;
+	f->config.n_links = 2;
+	f->config.nodes[0].link[1].ss_family = AF_INET6;
+	f->volumes = volumes_free(f->volumes, false);
+	assert_int_equal(volumes_new(&f->w.host, &keys, &f->volumes), 0);
+	(void)next(f);
+	assert_int_equal(unlink(note) | rmdir(folder) | rmdir(run), 0);
+	assert_int_equal(volumes_report(f->volumes, 3)->pool_bytes, AF_INET6);
 }
 
 int main(int argc, char **argv)
