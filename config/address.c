@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Addresses: of links, of what monitors ask, and URLs with one in them. */
 #include "config/internal.h"
+#include "util/address.h"
 #include "util/parse.h"
 
 #include <arpa/inet.h>
@@ -82,13 +83,7 @@ static int parse_link(const struct config_slot *slot, const char *text, struct c
 
 const char *config_link_text(const struct sockaddr_storage *link, char out[INET6_ADDRSTRLEN])
 {
-	const void *address = link->ss_family == AF_INET
-				      ? (const void *)&((const struct sockaddr_in *)link)->sin_addr
-				      : &((const struct sockaddr_in6 *)link)->sin6_addr;
-
-	out[0] = '\0';
-	(void)inet_ntop(link->ss_family, address, out, INET6_ADDRSTRLEN);
-	return out;
+	return address_text(link, out);
 }
 
 static void print_links(struct config_slot *slot)

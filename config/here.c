@@ -160,7 +160,7 @@ void config_try_arbiters(const struct config *config, bool must_answer,
 		struct sockaddr_storage to;
 		unsigned int percent;
 
-		if (echo_address(*a, &to) < 0)
+		if (address_parse(*a, &to) < 0)
 			continue; /* it was checked */
 		percent = is_own(&to) ? 0 : echo_percent(&to, every_ms(config));
 		any |= percent > 0;

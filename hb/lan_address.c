@@ -54,14 +54,6 @@ static bool is_unusable(const union lan_address *a)
 	return IN6_IS_ADDR_UNSPECIFIED(v6) || IN6_IS_ADDR_MULTICAST(v6) || IN6_IS_ADDR_V4MAPPED(v6);
 }
 
-static const char *address_text(const union lan_address *a, char buf[INET6_ADDRSTRLEN])
-{
-	const void *bytes = a->any.sa_family == AF_INET ? (const void *)&a->v4.sin_addr
-							: (const void *)&a->v6.sin6_addr;
-
-	return inet_ntop(a->any.sa_family, bytes, buf, INET6_ADDRSTRLEN) ?: "?";
-}
-
 static int check_address(const struct hb_lan_config *config, uint8_t node, uint8_t link,
 			 char error[HB_ERROR_SIZE])
 {

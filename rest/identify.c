@@ -2,6 +2,7 @@
 /* Who asks, and what he may (docs/rest.md, Rights). The keeper asks PAM; here is what saves it from
  * being asked too often: what is known already, lock-outs, one question for many connections. */
 #include "rest/gateway.h"
+#include "util/address.h"
 #include "util/clock.h"
 #include "util/log.h"
 #include "util/utf8.h"
@@ -361,7 +362,7 @@ static struct question *add_question(struct identify *id, const struct request *
 	q->trusted = known_user(&id->known, user);
 	memcpy(q->text.user, c->user, user_size(c));
 	memcpy(q->text.password, c->password, password_size(c));
-	source_text(&r->connection->address, q->text.source);
+	address_text_unmapped(&r->connection->address, q->text.source);
 	q->text.id = ++id->last_id ? id->last_id : ++id->last_id; /* 0 is no question */
 	while (*last && (!q->trusted || (*last)->trusted))
 		last = &(*last)->next;

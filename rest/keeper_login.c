@@ -4,6 +4,7 @@
 
 #include "rest/login.h"
 #include "include/proc.h"
+#include "util/address.h"
 #include "util/clock.h"
 #include "util/secret.h"
 
@@ -76,15 +77,12 @@ static void release(struct login *login)
 static void prepare_count(struct login *login, const struct login_question *q)
 {
 	struct keeper *k = login->keeper;
-	struct sockaddr_storage address = {.ss_family = AF_INET};
+	struct sockaddr_storage address;
 	char text[sizeof q->source + sizeof q->user + sizeof q->password];
 	uint8_t digest[LOCKOUT_KEY_SIZE] = {0};
 	int n;
 
-	if (inet_pton(AF_INET, q->source, &((struct sockaddr_in *)&address)->sin_addr) != 1) {
-		address.ss_family = AF_INET6;
-		(void)inet_pton(AF_INET6, q->source, &((struct sockaddr_in6 *)&address)->sin6_addr);
-	}
+	(void)!address_parse(q->source, &address); /* it was checked */
 	login->source = source_of(&address);
 	n = snprintf(text, sizeof text, "%s%c%s", q->user, 0, q->password);
 	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, k->lockout_key, sizeof k->lockout_key, q->user,
@@ -189,19 +187,13 @@ static int start(struct login *login, struct login_question *question)
 	return r;
 }
 
-static bool is_address(const char *text)
-{
-	struct in6_addr address;
-
-	return inet_pton(AF_INET, text, &address) == 1 || inet_pton(AF_INET6, text, &address) == 1;
-}
-
 /* The gateway is exposed: it may have become somebody else's. */
 static bool is_valid(const struct login_question *q)
 {
 	return q->id != 0 && memchr(q->user, '\0', sizeof q->user) && *q->user &&
 	       memchr(q->password, '\0', sizeof q->password) &&
-	       memchr(q->source, '\0', sizeof q->source) && is_address(q->source);
+	       memchr(q->source, '\0', sizeof q->source) &&
+	       address_parse(q->source, &(struct sockaddr_storage){0}) >= 0;
 }
 
 void login_ask(struct gateway_process *g, struct login_question *question)

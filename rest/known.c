@@ -77,20 +77,6 @@ struct source source_of(const struct sockaddr_storage *address)
 	return source;
 }
 
-void source_text(const struct sockaddr_storage *address, char source[SOURCE_SIZE])
-{
-	const struct sockaddr_in *v4 = (const struct sockaddr_in *)address;
-	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)address;
-
-	source[0] = '\0';
-	if (address->ss_family == AF_INET)
-		(void)inet_ntop(AF_INET, &v4->sin_addr, source, SOURCE_SIZE);
-	else if (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr))
-		(void)inet_ntop(AF_INET, v6->sin6_addr.s6_addr + 12, source, SOURCE_SIZE);
-	else
-		(void)inet_ntop(AF_INET6, &v6->sin6_addr, source, SOURCE_SIZE);
-}
-
 bool source_equal(const struct source *a, const struct source *b)
 {
 	return memcmp(a, b, sizeof *a) == 0;

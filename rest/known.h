@@ -54,9 +54,6 @@ struct source {
 	uint8_t byte[16];
 };
 struct source source_of(const struct sockaddr_storage *address);
-/* The address as text, of IPv4 also where it came in by IPv6. */
-#define SOURCE_SIZE 46
-void source_text(const struct sockaddr_storage *address, char source[SOURCE_SIZE]);
 bool source_equal(const struct source *a, const struct source *b);
 
 struct lockout {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "rest/listen.h"
 
+#include "util/address.h"
 #include "util/log.h"
 
 #include <arpa/inet.h>
@@ -11,11 +12,6 @@
 
 #define BACKLOG 256
 
-struct place {
-	struct sockaddr_storage address;
-	socklen_t n;
-};
-
 char *listen_name(const struct rest_config *config, uint32_t port, char buf[LISTEN_NAME_SIZE])
 {
 	bool v6 = strchr(config->address, ':') != NULL;
@@ -25,22 +21,12 @@ char *listen_name(const struct rest_config *config, uint32_t port, char buf[LIST
 	return buf;
 }
 
-static struct place place_of(const char *address, uint32_t port)
+static struct sockaddr_storage place_of(const char *address, uint32_t port)
 {
-	struct place place = {0};
-	struct sockaddr_in *v4 = (void *)&place.address;
-	struct sockaddr_in6 *v6 = (void *)&place.address;
+	struct sockaddr_storage place;
 
-	if (inet_pton(AF_INET6, address, &v6->sin6_addr) == 1) {
-		v6->sin6_family = AF_INET6;
-		v6->sin6_port = htons((uint16_t)port);
-		place.n = sizeof *v6;
-		return place;
-	}
-	(void)inet_pton(AF_INET, address, &v4->sin_addr); /* the settings are checked */
-	v4->sin_family = AF_INET;
-	v4->sin_port = htons((uint16_t)port);
-	place.n = sizeof *v4;
+	(void)!address_parse(address, &place); /* the settings are checked */
+	address_set_port(&place, (uint16_t)port);
 	return place;
 }
 
@@ -49,13 +35,13 @@ static int set(int fd, int level, int option, int value)
 	return setsockopt(fd, level, option, &value, sizeof value) < 0 ? -errno : 0;
 }
 
-static int try_bind(int fd, const struct place *place)
+static int try_bind(int fd, const struct sockaddr_storage *place)
 {
-	return bind(fd, (const struct sockaddr *)&place->address, place->n) < 0 ? -errno : 0;
+	return bind(fd, (const struct sockaddr *)place, address_size(place)) < 0 ? -errno : 0;
 }
 
 /* A floating IP is of this server today and of another one tomorrow. */
-static int bind_to(int fd, const struct place *place, const char *name)
+static int bind_to(int fd, const struct sockaddr_storage *place, const char *name)
 {
 	int r = try_bind(fd, place);
 
@@ -70,16 +56,16 @@ static int bind_to(int fd, const struct place *place, const char *name)
 	return r;
 }
 
-static int open_place(const struct place *place, int old, const char *name, int *ret)
+static int open_place(const struct sockaddr_storage *place, int old, const char *name, int *ret)
 {
 	_cleanup_close_ int fd =
-		socket(place->address.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+		socket(place->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	int r;
 
 	if (fd < 0)
 		return -errno;
 	r = set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
-	if (r >= 0 && place->address.ss_family == AF_INET6)
+	if (r >= 0 && place->ss_family == AF_INET6)
 		r = set(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0);
 	if (r >= 0)
 		r = bind_to(fd, place, name);
@@ -102,7 +88,7 @@ static int open_place(const struct place *place, int old, const char *name, int 
 
 int listen_open(const struct rest_config *config, uint32_t port, int old, int *ret)
 {
-	struct place place = place_of(config->address, port);
+	struct sockaddr_storage place = place_of(config->address, port);
 	char name[LISTEN_NAME_SIZE];
 	int r = open_place(&place, old, listen_name(config, port, name), ret);
 

@@ -2,6 +2,7 @@
 /* Operations: the calls of a plan, one after the other. */
 #include "include/status.h"
 #include "rest/gateway.h"
+#include "util/address.h"
 #include "util/clock.h"
 #include "util/log.h"
 
@@ -132,9 +133,9 @@ void order_log(const struct request *r, const char *what)
 {
 	unsigned int left_out = 0;
 	bool known = r->route.right != RIGHT_NONE || *r->user; /* else a name was not looked at */
-	char user[IDENTIFY_USER_SIZE], source[SOURCE_SIZE];
+	char user[IDENTIFY_USER_SIZE], source[INET6_ADDRSTRLEN];
 
-	source_text(&r->connection->address, source);
+	address_text_unmapped(&r->connection->address, source);
 	if (r->failure.kind != FAILURE_NONE &&
 	    !may_say(r->gateway, &r->connection->address, &left_out))
 		return;

@@ -5,6 +5,7 @@
 #include "setup/internal.h"
 
 #include "include/config.h"
+#include "util/address.h"
 #include "util/clock.h"
 #include "util/echo.h"
 #include "util/log.h"
@@ -197,9 +198,9 @@ static int read_address(const char *text, struct sockaddr_storage *ret)
 	if (n >= sizeof address || (text[n] && parse_u64(text + n + 1, 1, UINT16_MAX, &port) < 0))
 		return -EINVAL;
 	memcpy(address, text, n);
-	if (echo_address(address, ret) < 0)
+	if (address_parse(address, ret) < 0)
 		return -EINVAL;
-	(void)channel_set_port(ret, (uint16_t)port);
+	address_set_port(ret, (uint16_t)port);
 	return 0;
 }
 

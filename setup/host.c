@@ -5,6 +5,7 @@
 
 #include "include/config.h"
 #include "include/hb.h"
+#include "util/address.h"
 #include "util/clock.h"
 #include "util/echo.h"
 #include "util/file.h"
@@ -77,7 +78,7 @@ static int take_arbiter(struct plan *plan, const char *answer, char why[SETUP_WH
 	plan->arbiter[0] = '\0';
 	if (plan->fence)
 		return 0;
-	if (echo_address(answer, &to) < 0)
+	if (address_parse(answer, &to) < 0)
 		return say_why(why, SETUP_WHY, -EINVAL, "\"%.100s\" is neither an address nor bmc",
 			       answer);
 	for (uint8_t i = 0; i < plan->node[0].n_addresses; i++)
@@ -138,7 +139,7 @@ static int ask_arbiter(struct host *host)
 		return 0;
 	}
 	if (!bmc && !options_value(host->options, "arbiter") && *host->gateway &&
-	    echo_address(host->gateway, &gateway) >= 0 && echo_answers(&gateway))
+	    address_parse(host->gateway, &gateway) >= 0 && echo_answers(&gateway))
 		(void)snprintf(q.proposal, sizeof q.proposal, "%s", host->gateway);
 	return ask(host->options, &q, &host->plan, host->why);
 }

@@ -4,6 +4,7 @@
 #include "ctl/internal.h"
 #include "setup/internal.h"
 
+#include "util/address.h"
 #include "util/clock.h"
 #include "util/log.h"
 #include "util/port.h"
@@ -35,22 +36,7 @@ struct lobby {
 	struct log_ratelimit strangers;
 };
 
-/* ---- addresses ---- */
-
-/* Those of IPv4 come in as such of IPv6. */
-static void print_address(const struct sockaddr_storage *address, char ret[INET6_ADDRSTRLEN])
-{
-	const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)address;
-
-	if (address->ss_family == AF_INET)
-		(void)inet_ntop(AF_INET, &((const struct sockaddr_in *)address)->sin_addr, ret,
-				INET6_ADDRSTRLEN);
-	/* NOLINTNEXTLINE(clang-analyzer-core.UndefinedBinaryOperatorResult): it is whole */
-	else if (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr))
-		(void)inet_ntop(AF_INET, &v6->sin6_addr.s6_addr[12], ret, INET6_ADDRSTRLEN);
-	else
-		(void)inet_ntop(AF_INET6, &v6->sin6_addr, ret, INET6_ADDRSTRLEN);
-}
+/* ---- the port ---- */
 
 static int open_door(int family, uint16_t port, int *ret)
 {
@@ -58,13 +44,11 @@ static int open_door(int family, uint16_t port, int *ret)
 	struct sockaddr_storage any = {.ss_family = (sa_family_t)family};
 	const int on = 1, off = 0;
 
-	((struct sockaddr_in *)&any)->sin_port = htons(port); /* of both families */
+	address_set_port(&any, port);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0 ||
 	    (family == AF_INET6 &&
 	     setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off) < 0) ||
-	    bind(fd, (const struct sockaddr *)&any,
-		 family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in)) <
-		    0 ||
+	    bind(fd, (const struct sockaddr *)&any, address_size(&any)) < 0 ||
 	    listen(fd, KNOCKS_MAX) < 0)
 		return -errno;
 	*ret = TAKE_FD(fd);
@@ -82,7 +66,7 @@ static int open_lobby(struct lobby *lobby, uint16_t port, char why[SETUP_WHY])
 		r = open_door(AF_INET, port, &lobby->door);
 	if (r >= 0)
 		return 0;
-	((struct sockaddr_in *)&any)->sin_port = htons(port);
+	address_set_port(&any, port);
 	if (r == -EADDRINUSE && port_find_holder(true, &any, &holder) >= 0)
 		port_describe(&holder, who);
 	return say_why(why, SETUP_WHY, r,
@@ -114,8 +98,8 @@ static void let_in(struct lobby *lobby)
 	if (tcp < 0 || getsockname(tcp, (struct sockaddr *)&here, &m) < 0)
 		return;
 	end_knock(knock);
-	print_address(&there, knock->there);
-	print_address(&here, knock->here);
+	address_text_unmapped(&there, knock->there);
+	address_text_unmapped(&here, knock->here);
 	knock->fd = tunnel_open(tcp, NULL, lobby->key, &knock->pid);
 	lobby->n++;
 }

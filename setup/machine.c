@@ -3,6 +3,7 @@
 
 #include "include/config.h"
 
+#include "util/address.h"
 #include "util/hex.h"
 #include "util/parse.h"
 #include "util/why.h"
@@ -174,14 +175,13 @@ json_t *machine_print(const struct machine *machine)
 static int parse_address(const json_t *json, struct own_address *ret)
 {
 	const char *text, *interface;
-	uint8_t bytes[16];
+	struct sockaddr_storage address;
 	int prefix;
 
 	if (json_unpack((json_t *)json, "{s:s, s:i, s:s}", "address", &text, "prefix", &prefix,
 			"interface", &interface) < 0 ||
 	    strlen(text) >= sizeof ret->text || strlen(interface) >= sizeof ret->interface ||
-	    inet_pton(strchr(text, ':') ? AF_INET6 : AF_INET, text, bytes) != 1 || prefix < 0 ||
-	    prefix > 128)
+	    address_parse(text, &address) < 0 || prefix < 0 || prefix > 128)
 		return -EINVAL;
 	*ret = (struct own_address){.prefix = (uint8_t)prefix};
 	memcpy(ret->text, text, strlen(text) + 1);

@@ -6,6 +6,7 @@
  */
 #include "setup/internal.h"
 
+#include "util/address.h"
 #include "util/clock.h"
 #include "util/echo.h"
 
@@ -28,19 +29,15 @@ static int open_probe(const struct trial *probe)
 	_cleanup_close_ int fd = -1;
 	struct sockaddr_storage here, there;
 	const int on = 1;
-	socklen_t size;
 
-	if (echo_address(probe->here, &here) < 0 || echo_address(probe->there, &there) < 0)
+	if (address_parse(probe->here, &here) < 0 || address_parse(probe->there, &there) < 0)
 		return -EINVAL;
-	size = here.ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)
-					  : sizeof(struct sockaddr_in);
-	/* both families have the port at the same place */
-	((struct sockaddr_in *)&here)->sin_port = htons(SETUP_HEARTBEATS);
-	((struct sockaddr_in *)&there)->sin_port = htons(SETUP_HEARTBEATS);
+	address_set_port(&here, SETUP_HEARTBEATS);
+	address_set_port(&there, SETUP_HEARTBEATS);
 	fd = socket(here.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0 ||
-	    bind(fd, (const struct sockaddr *)&here, size) < 0 ||
-	    connect(fd, (const struct sockaddr *)&there, size) < 0)
+	    bind(fd, (const struct sockaddr *)&here, address_size(&here)) < 0 ||
+	    connect(fd, (const struct sockaddr *)&there, address_size(&there)) < 0)
 		return -errno;
 	return TAKE_FD(fd);
 }

@@ -9,6 +9,7 @@
 #include "setup/internal.h"
 
 #include "include/config.h"
+#include "util/address.h"
 #include "util/file.h"
 #include "util/log.h"
 #include "util/why.h"
@@ -126,10 +127,7 @@ static int check_addresses(struct successor *s)
 	char address[INET6_ADDRSTRLEN];
 
 	for (uint8_t k = 0; k < node->n_links; k++) {
-		if (getnameinfo((const struct sockaddr *)&node->link[k], sizeof node->link[k],
-				address, sizeof address, NULL, 0, NI_NUMERICHOST) != 0)
-			continue;
-		if (!machine_has(&s->machine, address))
+		if (*address_text(&node->link[k], address) && !machine_has(&s->machine, address))
 			return say_why(s->why, SETUP_WHY, -EINVAL,
 				       "%s has the address %s in the configuration. Give it to the "
 				       "new machine, then run 'holdfast join' again",
@@ -150,8 +148,7 @@ static int find_links(struct successor *s, char *ret, size_t size)
 		const struct own_address *own = NULL, *found = NULL;
 		char text[INET6_ADDRSTRLEN] = "";
 
-		(void)getnameinfo((const struct sockaddr *)&node->link[k], sizeof node->link[k],
-				  text, sizeof text, NULL, 0, NI_NUMERICHOST);
+		(void)address_text(&node->link[k], text);
 		for (uint8_t i = 0; i < s->self.n_addresses; i++)
 			if (strcmp(s->self.address[i].text, text) == 0)
 				own = &s->self.address[i];

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "util/echo.h"
 
+#include "util/address.h"
 #include "util/clock.h"
 #include "util/codec.h"
 
@@ -103,16 +104,6 @@ int echo_parse(const uint8_t *data, size_t n, bool v6, bool ip_header, struct ec
 
 /* ---- sockets ---- */
 
-int echo_address(const char *text, struct sockaddr_storage *ret)
-{
-	bool v6 = strchr(text, ':');
-	void *to = v6 ? (void *)&((struct sockaddr_in6 *)ret)->sin6_addr
-		      : &((struct sockaddr_in *)ret)->sin_addr;
-
-	*ret = (struct sockaddr_storage){.ss_family = v6 ? AF_INET6 : AF_INET};
-	return inet_pton(ret->ss_family, text, to) == 1 ? 0 : -EINVAL;
-}
-
 /* Without a filter a raw socket would get every ICMP packet of the machine. */
 static int filter_replies(const struct echo_socket *s)
 {
@@ -152,7 +143,7 @@ int echo_open(bool v6, struct echo_socket *ret)
 int echo_ask(const struct echo_socket *s, const struct sockaddr_storage *to,
 	     const struct echo *echo)
 {
-	socklen_t size = s->v6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
+	socklen_t size = address_size(to);
 	uint8_t packet[ECHO_SIZE];
 
 	echo_build(echo, s->v6, packet);

@@ -25,9 +25,6 @@ void echo_build(const struct echo *echo, bool v6, uint8_t ret[ECHO_SIZE]);
 _must_check_ int echo_parse(const uint8_t *data, size_t n, bool v6, bool ip_header,
 			    struct echo *ret);
 
-/* A numeric address. -EINVAL. */
-_must_check_ int echo_address(const char *text, struct sockaddr_storage *ret);
-
 /* A raw socket, or without the privilege for that a ping socket. */
 struct echo_socket {
 	int fd; /* -1: not open */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/machine/ports.h"
 
+#include "util/address.h"
 #include "util/log.h"
 #include "util/port.h"
 
@@ -13,8 +14,7 @@ static struct sockaddr_storage address_of(const struct host *host, uint8_t link)
 {
 	struct sockaddr_storage address = host->config->nodes[host->self].link[link];
 
-	/* both families have the port at the same place */
-	((struct sockaddr_in *)&address)->sin_port = htons(host->config->port);
+	address_set_port(&address, host->config->port);
 	return address;
 }
 

@@ -253,7 +253,7 @@ void arbiters_reload(struct arbiters *a)
 		struct arbiter *arbiter = &a->all[a->n++];
 
 		(void)snprintf(arbiter->address, sizeof arbiter->address, "%s", *address);
-		(void)!echo_address(*address, &arbiter->to); /* it was checked */
+		(void)!address_parse(*address, &arbiter->to); /* it was checked */
 		arbiter->since_wall_us = clock_wall_us();
 		arbiter->percent = 100;
 		for (size_t i = 0; i < n_old; i++)

@@ -2,6 +2,7 @@
 #include "agent/peers/databases.h"
 
 #include "include/channel.h"
+#include "util/address.h"
 #include "util/clock.h"
 #include "util/digest.h"
 #include "util/hash.h"
@@ -192,16 +193,6 @@ static struct news gather(const struct copy *copy, const struct database_config 
 		.change = copy->leave.go_on ? copy->leave.change : 0};
 }
 
-static void put_address(const struct sockaddr_storage *link, char ret[static INET6_ADDRSTRLEN])
-{
-	const void *address =
-		link->ss_family == AF_INET6
-			? (const void *)&((const struct sockaddr_in6 *)link)->sin6_addr
-			: &((const struct sockaddr_in *)link)->sin_addr;
-
-	(void)inet_ntop(link->ss_family, address, ret, INET6_ADDRSTRLEN);
-}
-
 /* Links that work come first, of these the ones that clients do not use (rule U9b). */
 static void put_addresses(const struct host *host, uint8_t other, uint8_t heard,
 			  struct postgres_leave *ret)
@@ -213,9 +204,10 @@ static void put_addresses(const struct host *host, uint8_t other, uint8_t heard,
 	for (int works = 1; works >= 0; works--)
 		for (uint8_t i = 0; i < all; i++)
 			if ((heard >> links[i] & 1) == works)
-				put_address(&config->nodes[other].link[links[i]], ret->theirs[n++]);
+				address_text(&config->nodes[other].link[links[i]],
+					     ret->theirs[n++]);
 	for (uint8_t i = 0; i < config->n_links; i++)
-		put_address(&config->nodes[host->self].link[i], ret->ours[i]);
+		address_text(&config->nodes[host->self].link[i], ret->ours[i]);
 }
 
 static void tell_keeper(struct copy *copy, const struct database_config *database,

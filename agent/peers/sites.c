@@ -3,6 +3,7 @@
 
 #include "agent/peers/companion.h"
 #include "include/volume.h"
+#include "util/address.h"
 #include "util/digest.h"
 #include "util/hex.h"
 #include "util/log.h"
@@ -164,7 +165,7 @@ static struct sockaddr_storage listen_address(const struct config *config)
 
 	if (strchr(config->site.address, ':'))
 		ret.ss_family = AF_INET6;
-	((struct sockaddr_in *)&ret)->sin_port = htons(config->site.port); /* of both families */
+	address_set_port(&ret, config->site.port);
 	return ret;
 }
 

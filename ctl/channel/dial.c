@@ -2,6 +2,7 @@
 /* From the line of a local client to a connection with the agent of the node that it names: one
  * address after the other, with each of our keys. */
 #include "ctl/channel/internal.h"
+#include "util/address.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -16,8 +17,8 @@ static int connect_link(struct relay *relay, char address[CHANNEL_ADDRESS_SIZE])
 	struct sockaddr_storage from = s->node[s->self].link[relay->path];
 	struct sockaddr_storage to = s->node[relay->place->node].link[relay->path];
 
-	(void)channel_set_port(&to, s->port);
-	(void)channel_set_port(&from, 0);
+	address_set_port(&to, s->port);
+	address_set_port(&from, 0);
 	channel_address_text(&to, address);
 	return relay_connect(relay, &from, &to);
 }

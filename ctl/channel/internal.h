@@ -298,8 +298,6 @@ struct channel {
 /* ---- nodes.c ---- */
 
 void channel_address_text(const struct sockaddr_storage *address, char ret[CHANNEL_ADDRESS_SIZE]);
-/* Returns the size of the address. */
-socklen_t channel_set_port(struct sockaddr_storage *address, uint16_t port);
 /* Makes the kernel end a TCP connection whose other side is silent. */
 _must_check_ int channel_keep_alive(int fd);
 const char *channel_name(const struct channel *channel, uint8_t node);

@@ -55,7 +55,7 @@ static int open_port(struct channel *channel, uint8_t path)
 	*port = (struct tcp_port){.carrier = &channel->carrier,
 				  .address = s->node[s->self].link[path],
 				  .accepted = accept_node};
-	(void)channel_set_port(&port->address, s->port);
+	address_set_port(&port->address, s->port);
 	(void)snprintf(port->place, sizeof port->place, " (link %u)", path + 1U);
 	(void)snprintf(port->harm, sizeof port->harm, "other nodes cannot send commands by link %u",
 		       path + 1U);

@@ -16,23 +16,12 @@
 
 void channel_address_text(const struct sockaddr_storage *address, char ret[CHANNEL_ADDRESS_SIZE])
 {
-	char text[INET6_ADDRSTRLEN] = "?";
-	bool v6 = address->ss_family == AF_INET6;
-	const void *bytes = v6 ? (const void *)&((const struct sockaddr_in6 *)address)->sin6_addr
-			       : (const void *)&((const struct sockaddr_in *)address)->sin_addr;
-	uint16_t port = v6 ? ((const struct sockaddr_in6 *)address)->sin6_port
-			   : ((const struct sockaddr_in *)address)->sin_port;
+	char text[INET6_ADDRSTRLEN];
 
-	(void)inet_ntop(v6 ? AF_INET6 : AF_INET, bytes, text, sizeof text);
-	(void)snprintf(ret, CHANNEL_ADDRESS_SIZE, v6 ? "[%s]:%u" : "%s:%u", text, ntohs(port));
-}
-
-socklen_t channel_set_port(struct sockaddr_storage *address, uint16_t port)
-{
-	/* both families have the port at the same place */
-	((struct sockaddr_in *)address)->sin_port = htons(port);
-	return address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)
-					      : sizeof(struct sockaddr_in);
+	(void)snprintf(ret, CHANNEL_ADDRESS_SIZE,
+		       address->ss_family == AF_INET6 ? "[%s]:%u" : "%s:%u",
+		       address_text(address, text),
+		       ntohs(((const struct sockaddr_in *)address)->sin_port));
 }
 
 /* A node that was cut off sends nothing, not even an end: its connections must go by themselves. */
@@ -74,11 +63,7 @@ int channel_find(const struct channel *channel, const char *target)
 	for (uint8_t n = 0; n < s->n_nodes; n++)
 		if (strcmp(s->node[n].name, target) == 0)
 			return n;
-	if (inet_pton(AF_INET, target, &((struct sockaddr_in *)&address)->sin_addr) == 1)
-		address.ss_family = AF_INET;
-	else if (inet_pton(AF_INET6, target, &((struct sockaddr_in6 *)&address)->sin6_addr) == 1)
-		address.ss_family = AF_INET6;
-	else
+	if (address_parse(target, &address) < 0)
 		return -ENOENT;
 	for (uint8_t n = 0; n < s->n_nodes; n++)
 		if (has_address(s, n, &address))

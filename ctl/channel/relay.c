@@ -8,6 +8,7 @@
  */
 #include "ctl/channel/internal.h"
 
+#include "util/address.h"
 #include "util/clock.h"
 
 #include <errno.h>
@@ -43,9 +44,7 @@ int relay_wait(const struct relay *relay, const struct end *end, short events)
 int relay_connect(struct relay *relay, const struct sockaddr_storage *from,
 		  const struct sockaddr_storage *to)
 {
-	socklen_t size = to->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)
-						   : sizeof(struct sockaddr_in),
-		  n = sizeof(int);
+	socklen_t size = address_size(to), n = sizeof(int);
 	int error = 0, r;
 
 	relay_limit(relay, CHANNEL_CONNECT_US);

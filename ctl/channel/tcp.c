@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "ctl/channel/internal.h"
 
+#include "util/address.h"
 #include "util/port.h"
 
 #include <errno.h>
@@ -31,8 +32,7 @@ static int open_socket(const struct sockaddr_storage *address, int *ret)
 {
 	_cleanup_close_ int fd =
 		socket(address->ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	socklen_t n = address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6)
-						     : sizeof(struct sockaddr_in);
+	socklen_t n = address_size(address);
 	const int on = 1;
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) < 0)

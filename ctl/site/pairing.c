@@ -6,6 +6,7 @@
  */
 #include "include/site.h"
 
+#include "util/address.h"
 #include "util/digest.h"
 #include "util/hex.h"
 #include "util/parse.h"
@@ -60,15 +61,12 @@ int site_place_parse(const char *text, struct sockaddr_storage *ret)
 		   port) < 1 ||
 	    (port[0] && parse_u64(port, 1, UINT16_MAX, &number) < 0))
 		return -EINVAL;
-	place.ss_family = v6 ? AF_INET6 : AF_INET;
-	if (inet_pton(place.ss_family, address,
-		      v6 ? (void *)&((struct sockaddr_in6 *)&place)->sin6_addr
-			 : (void *)&((struct sockaddr_in *)&place)->sin_addr) != 1)
+	if (address_parse(address, &place) < 0 || (place.ss_family == AF_INET6) != v6)
 		return -EINVAL;
 	site_place_print(address, (uint16_t)number, again);
 	if (strcmp(again, text) != 0)
 		return -EINVAL;
-	((struct sockaddr_in *)&place)->sin_port = htons((uint16_t)number); /* of both families */
+	address_set_port(&place, (uint16_t)number);
 	*ret = place;
 	return 0;
 }
