@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Why the kernel path is refused: in words that lead to the cause. */
 #include "hb/kernel.h"
+#include "util/file.h"
 #include "util/why.h"
 
 #include <errno.h>
@@ -80,18 +81,6 @@ static bool has_capability(unsigned int capability)
 	return data[capability / 32].effective >> capability % 32 & 1;
 }
 
-static bool read_line(const char *path, char *ret, size_t size)
-{
-	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
-	ssize_t n = fd >= 0 ? read(fd, ret, size - 1) : -1;
-
-	if (n <= 0)
-		return false;
-	ret[n] = '\0';
-	ret[strcspn(ret, "\n")] = '\0';
-	return true;
-}
-
 /* What of the agent's capabilities is missing; NULL: nothing. */
 static const char *missing_capability(void)
 {
@@ -110,12 +99,12 @@ static void explain_permission(char ret[CAUSE_SIZE])
 {
 	char lockdown[64] = "", setting[16] = "?";
 
-	if (read_line("/sys/kernel/security/lockdown", lockdown, sizeof lockdown) &&
+	if (file_line("/sys/kernel/security/lockdown", lockdown, sizeof lockdown) &&
 	    !strstr(lockdown, "[none]")) {
 		(void)snprintf(ret, CAUSE_SIZE, "the kernel is locked down: %s", lockdown);
 		return;
 	}
-	(void)read_line("/proc/sys/kernel/unprivileged_bpf_disabled", setting, sizeof setting);
+	(void)file_line("/proc/sys/kernel/unprivileged_bpf_disabled", setting, sizeof setting);
 	(void)snprintf(ret, CAUSE_SIZE,
 		       "in a container, or refused by a security module "
 		       "(kernel.unprivileged_bpf_disabled is %s)",

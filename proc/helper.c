@@ -4,6 +4,7 @@
 #include "proc/cgroup.h"
 #include "proc/program.h"
 #include "proc/words.h"
+#include "util/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -79,12 +80,6 @@ static void report_end(const struct helper *h, const struct process *p, bool mor
 }
 
 /* ---- orders ---- */
-
-/* Descriptors that came along with an order. */
-struct passed {
-	unsigned int n;
-	int fd[PROC_FDS_MAX];
-};
 
 /* The next string of an order; NULL: it has no end. */
 static char *take_string(char **at, const char *end)
@@ -271,7 +266,7 @@ static int run_or_watch(struct helper *h, const struct proc_order *order,
 }
 
 static void order_run(struct helper *h, const struct proc_order *order, char *at, const char *end,
-		      const struct passed *passed)
+		      const struct file_parcel *passed)
 {
 	static struct strings argv, env, secrets;
 	struct proc_program program = {.name = take_string(&at, end),
@@ -319,35 +314,11 @@ static void order_signal(struct helper *h, const struct proc_order *order)
 	}
 }
 
-static ssize_t receive_order(struct helper *h, struct passed *ret_passed)
-{
-	union {
-		struct cmsghdr head;
-		char bytes[CMSG_SPACE(PROC_FDS_MAX * sizeof(int))];
-	} control;
-	struct iovec part = {h->order, sizeof h->order};
-	struct msghdr message = {.msg_iov = &part,
-				 .msg_iovlen = 1,
-				 .msg_control = control.bytes,
-				 .msg_controllen = sizeof control.bytes};
-	ssize_t n = recvmsg(h->socket, &message, MSG_TRUNC | MSG_CMSG_CLOEXEC);
-	const struct cmsghdr *head = n > 0 ? CMSG_FIRSTHDR(&message) : NULL;
-
-	ret_passed->n = 0;
-	if (head && head->cmsg_level == SOL_SOCKET && head->cmsg_type == SCM_RIGHTS) {
-		size_t bytes = head->cmsg_len - CMSG_LEN(0);
-
-		ret_passed->n = (unsigned int)(bytes / sizeof(int)); /* no more fit */
-		memcpy(ret_passed->fd, CMSG_DATA(head), bytes);
-	}
-	return n;
-}
-
 /* False: the agent has gone. */
 static bool take_order(struct helper *h)
 {
-	struct passed passed;
-	ssize_t n = receive_order(h, &passed);
+	struct file_parcel passed;
+	ssize_t n = file_receive(h->socket, h->order, sizeof h->order, MSG_TRUNC, &passed);
 	struct proc_order order;
 
 	if (n < 0)

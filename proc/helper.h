@@ -12,8 +12,7 @@
 #include "include/proc.h"
 
 #define PROC_ORDER_MAX	 (96 * 1024) /* bytes of one order, program and environment included */
-#define PROC_FDS_MAX	 2
-#define PROC_STRINGS_MAX 512 /* arguments and variables */
+#define PROC_STRINGS_MAX 512	     /* arguments and variables */
 
 /*
  * One SOCK_SEQPACKET message: a signal for what a job runs, or a program, whose strings follow,

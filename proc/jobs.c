@@ -6,6 +6,7 @@
 #include "proc/cgroup.h"
 #include "proc/helper.h"
 #include "util/clock.h"
+#include "util/file.h"
 #include "util/log.h"
 
 #include <errno.h>
@@ -60,27 +61,10 @@ struct proc_jobs {
 
 /* ---- orders ---- */
 
-/* `n_fds` descriptors go with it, at most PROC_FDS_MAX. */
-static int send_order(struct proc_jobs *jobs, size_t n, const int *fds, size_t n_fds)
+/* The first `n` bytes of jobs->order. */
+static int send_order(struct proc_jobs *jobs, size_t n, struct file_parcel parcel)
 {
-	union {
-		struct cmsghdr head;
-		char bytes[CMSG_SPACE(PROC_FDS_MAX * sizeof(int))];
-	} control = {0};
-	struct iovec part = {jobs->order, n};
-	struct msghdr message = {.msg_iov = &part, .msg_iovlen = 1};
-
-	if (jobs->socket < 0)
-		return -EPIPE;
-	if (n_fds > 0) {
-		message.msg_control = control.bytes;
-		message.msg_controllen = CMSG_SPACE(n_fds * sizeof *fds);
-		control.head.cmsg_level = SOL_SOCKET;
-		control.head.cmsg_type = SCM_RIGHTS;
-		control.head.cmsg_len = CMSG_LEN(n_fds * sizeof *fds);
-		memcpy(CMSG_DATA(&control.head), fds, n_fds * sizeof *fds);
-	}
-	return sendmsg(jobs->socket, &message, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 ? -errno : 0;
+	return jobs->socket < 0 ? -EPIPE : file_send(jobs->socket, jobs->order, n, parcel);
 }
 
 static void send_signal(struct proc_jobs *jobs, const struct job *job, int number)
@@ -89,7 +73,7 @@ static void send_signal(struct proc_jobs *jobs, const struct job *job, int numbe
 	int r;
 
 	memcpy(jobs->order, &order, sizeof order);
-	r = send_order(jobs, sizeof order, NULL, 0);
+	r = send_order(jobs, sizeof order, (struct file_parcel){0});
 	if (r < 0) /* the next phase, or the end of the helper, goes on from here */
 		log_warning("cannot signal a program: %s", strerror(-r));
 }
@@ -125,8 +109,8 @@ static int send_program(struct proc_jobs *jobs, uint32_t job, const struct proc_
 				   .ends_with_agent = program->ends_with_us,
 				   .whole = program->whole,
 				   .says = program->says};
-	int fds[PROC_FDS_MAX];
-	size_t n = sizeof order, n_fds = 0;
+	struct file_parcel parcel = {0};
+	size_t n = sizeof order;
 
 	if (!put_string(jobs, &n, program->name) ||
 	    !put_string(jobs, &n, program->cgroup ? program->cgroup : "") ||
@@ -138,10 +122,10 @@ static int send_program(struct proc_jobs *jobs, uint32_t job, const struct proc_
 		return -E2BIG;
 	memcpy(jobs->order, &order, sizeof order);
 	if (order.has_input)
-		fds[n_fds++] = program->input;
+		parcel.fd[parcel.n++] = program->input;
 	if (order.has_output)
-		fds[n_fds++] = program->output;
-	return send_order(jobs, n, fds, n_fds);
+		parcel.fd[parcel.n++] = program->output;
+	return send_order(jobs, n, parcel);
 }
 
 /* ---- time ---- */
@@ -191,13 +175,11 @@ static void next_phase(struct proc_jobs *jobs, struct job *job, ha_time now)
 	}
 }
 
-static int on_timer(sd_event_source *source, uint64_t usec, void *userdata)
+static int on_timer(sd_event_source *, uint64_t, void *userdata)
 {
 	struct proc_jobs *jobs = userdata;
 	ha_time now = clock_boot();
 
-	(void)source;
-	(void)usec;
 	/* An answer may begin others, which are put in front, and takes none away. */
 	for (struct job *job = jobs->list; job; job = job->next)
 		if (ha_time_reached(job->due, now))
@@ -292,12 +274,10 @@ static void helper_died(struct proc_jobs *jobs)
 	}
 }
 
-static int on_report(sd_event_source *source, int fd, uint32_t events, void *userdata)
+static int on_report(sd_event_source *, int fd, uint32_t, void *userdata)
 {
 	struct proc_jobs *jobs = userdata;
 
-	(void)source;
-	(void)events;
 	for (int i = 0; i < REPORTS_MAX; i++) {
 		struct proc_report report;
 		ssize_t n = recv(fd, &report, sizeof report, MSG_DONTWAIT);

@@ -2,6 +2,7 @@
 #include "resource/disk_waits.h"
 
 #include "util/cleanup.h"
+#include "util/file.h"
 #include "util/parse.h"
 
 #include <dirent.h>
@@ -18,14 +19,10 @@
 /* A number in a file of its own; "off" stands for no limit. False: there is none. */
 static bool read_limit(const char *path, uint64_t *ret_s)
 {
-	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
 	char text[32];
-	ssize_t n = fd < 0 ? -1 : read(fd, text, sizeof text - 1);
 
-	if (n <= 0)
+	if (!file_line(path, text, sizeof text))
 		return false;
-	text[n] = '\0';
-	text[strcspn(text, "\n")] = '\0';
 	if (strcmp(text, "off") != 0)
 		return parse_u64(text, 0, UINT32_MAX, ret_s) >= 0;
 	*ret_s = DISK_WAITS_FOR_EVER;

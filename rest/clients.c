@@ -5,6 +5,7 @@
  */
 #include "include/status.h"
 #include "rest/gateway.h"
+#include "util/file.h"
 #include "util/program.h"
 
 #include <ctype.h>
@@ -89,22 +90,7 @@ static int start_program(const struct gateway *g)
 
 static int hand_over(int fd)
 {
-	struct iovec byte = {(char[1]){0}, 1};
-	union {
-		struct cmsghdr head;
-		char all[CMSG_SPACE(sizeof fd)];
-	} control = {.head = {.cmsg_len = CMSG_LEN(sizeof fd),
-			      .cmsg_level = SOL_SOCKET,
-			      .cmsg_type = SCM_RIGHTS}};
-	const struct msghdr message = {.msg_iov = &byte,
-				       .msg_iovlen = 1,
-				       .msg_control = &control,
-				       .msg_controllen = sizeof control};
-
-	memcpy(CMSG_DATA(&control.head), &fd, sizeof fd);
-	if (program.pid == 0)
-		return -EPIPE;
-	return sendmsg(program.fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 ? -errno : 0;
+	return program.pid ? file_send(program.fd, "", 1, (struct file_parcel){1, {fd}}) : -EPIPE;
 }
 
 /* A connection for one question. -errno. */

@@ -4,10 +4,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -50,6 +52,18 @@ int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n, mode
 	if (ret_mode)
 		*ret_mode = st.st_mode;
 	return S_ISDIR(st.st_mode) ? -EISDIR : file_read_all(fd, max, ret_text, ret_n);
+}
+
+bool file_line(const char *path, char *ret, size_t size)
+{
+	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t n = fd < 0 ? -1 : read(fd, ret, size - 1);
+
+	if (n <= 0)
+		return false;
+	ret[n] = '\0';
+	ret[strcspn(ret, "\n")] = '\0';
+	return true;
 }
 
 int file_write_all(int fd, const void *data, size_t n)
@@ -175,6 +189,50 @@ int file_replace(const char *path, const char *text, size_t n)
 	int r = find_file(path, real, previous);
 
 	return r < 0 ? r : file_put(real, text, n, previous);
+}
+
+/* ---- descriptors ---- */
+
+union control {
+	struct cmsghdr head;
+	char bytes[CMSG_SPACE(sizeof((struct file_parcel *)NULL)->fd)];
+};
+
+int file_send(int socket, const void *data, size_t n, struct file_parcel parcel)
+{
+	const size_t bytes = parcel.n * sizeof *parcel.fd;
+	union control control = {.bytes = {0}};
+	struct iovec part = {(void *)(uintptr_t)data, n};
+	const struct msghdr message = {.msg_iov = &part,
+				       .msg_iovlen = 1,
+				       .msg_control = &control,
+				       .msg_controllen = bytes ? CMSG_SPACE(bytes) : 0};
+
+	control.head = (struct cmsghdr){
+		.cmsg_len = CMSG_LEN(bytes), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+	memcpy(CMSG_DATA(&control.head), parcel.fd, bytes);
+	return sendmsg(socket, &message, MSG_NOSIGNAL | MSG_DONTWAIT) < 0 ? -errno : 0;
+}
+
+ssize_t file_receive(int socket, void *data, size_t size, int flags, struct file_parcel *ret)
+{
+	union control control;
+	struct iovec part = {data, size};
+	struct msghdr message = {.msg_iov = &part,
+				 .msg_iovlen = 1,
+				 .msg_control = &control,
+				 .msg_controllen = CMSG_LEN(sizeof ret->fd)};
+	ssize_t n = recvmsg(socket, &message, flags | MSG_CMSG_CLOEXEC);
+	const struct cmsghdr *head = n > 0 ? CMSG_FIRSTHDR(&message) : NULL;
+
+	ret->n = 0;
+	if (head && head->cmsg_level == SOL_SOCKET && head->cmsg_type == SCM_RIGHTS) {
+		size_t bytes = head->cmsg_len - CMSG_LEN(0);
+
+		ret->n = (unsigned int)(bytes / sizeof *ret->fd); /* no more fit */
+		memcpy(ret->fd, CMSG_DATA(head), bytes);
+	}
+	return n;
 }
 
 int file_open_standard(void)

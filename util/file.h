@@ -6,6 +6,7 @@
 
 #include "util/cleanup.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -20,6 +21,9 @@ _must_check_ int file_read_all(int fd, size_t max, char **ret_text, size_t *ret_
  * more. `ret_mode` may be NULL. */
 _must_check_ int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n,
 			   mode_t *ret_mode);
+/* The first line of a small file, as of /proc and /sys, without its end. False: there is none, and
+ * `ret` is as it was. */
+bool file_line(const char *path, char *ret, size_t size);
 /* -errno: an unknown part of it was written. */
 _must_check_ int file_write_all(int fd, const void *data, size_t n);
 /*
@@ -38,6 +42,17 @@ _must_check_ int file_sync_folder(const char *path);
 _must_check_ int file_put(const char *path, const char *text, size_t n, const char *previous);
 /* The same behind a symbolic link; the former one stays as PATH.previous. */
 _must_check_ int file_replace(const char *path, const char *text, size_t n);
+
+/* Descriptors that go along with a message of a local socket. */
+struct file_parcel {
+	unsigned int n;
+	int fd[2];
+};
+/* Never waits. The descriptors stay ours, too. -errno. */
+_must_check_ int file_send(int socket, const void *data, size_t n, struct file_parcel parcel);
+/* As recv(2), with errno. What is in *ret is the caller's to close. */
+_must_check_ ssize_t file_receive(int socket, void *data, size_t size, int flags,
+				  struct file_parcel *ret);
 
 /* For the start of a program: descriptors 0 to 2 must be open, or a socket would get their number.
  * -errno. */

@@ -2,6 +2,7 @@
 #include "util/notify.h"
 
 #include "util/codec.h"
+#include "util/file.h"
 #include "util/log.h"
 
 #include <endian.h>
@@ -85,24 +86,11 @@ void notify_manager(struct notify *notify, const char *format, ...)
 
 void notify_manager_fd(struct notify *notify, const char *text, int fd)
 {
-	union {
-		struct cmsghdr header;
-		char space[CMSG_SPACE(sizeof(int))];
-	} control = {0};
-	struct iovec part = {.iov_base = (char *)(uintptr_t)text, .iov_len = strlen(text)};
-	struct msghdr message = {.msg_iov = &part,
-				 .msg_iovlen = 1,
-				 .msg_control = &control,
-				 .msg_controllen = sizeof control};
+	const struct file_parcel parcel = {1, {fd}};
+	int r = notify->manager < 0 ? 0 : file_send(notify->manager, text, strlen(text), parcel);
 
-	if (notify->manager < 0)
-		return;
-	control.header.cmsg_level = SOL_SOCKET;
-	control.header.cmsg_type = SCM_RIGHTS;
-	control.header.cmsg_len = CMSG_LEN(sizeof fd);
-	memcpy(CMSG_DATA(&control.header), &fd, sizeof fd);
-	if (sendmsg(notify->manager, &message, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
-		log_warning("cannot pass a descriptor to systemd: %s", strerror(errno));
+	if (r < 0)
+		log_warning("cannot pass a descriptor to systemd: %s", strerror(-r));
 }
 
 /* The journal's native format: NAME=value for one line, else NAME, a length and the bytes. */

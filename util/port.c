@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "util/port.h"
+#include "util/file.h"
+#include "util/program.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -90,64 +92,12 @@ static int find_socket(const char *path, const struct sockaddr_storage *address,
 
 /* ---- processes ---- */
 
-static bool has_socket(const char *pid, unsigned long inode)
+static bool is_socket(const char *target, int, const char *, const void *inode)
 {
-	char path[300], wanted[40], target[40];
-	const struct dirent *entry;
-	bool found = false;
-	DIR *fds;
+	char wanted[40];
 
-	(void)snprintf(path, sizeof path, "/proc/%.20s/fd", pid);
-	(void)snprintf(wanted, sizeof wanted, "socket:[%lu]", inode);
-	fds = opendir(path);
-	while (fds && !found && (entry = readdir(fds))) {
-		ssize_t n;
-
-		(void)snprintf(path, sizeof path, "/proc/%.20s/fd/%.20s", pid, entry->d_name);
-		n = readlink(path, target, sizeof target - 1);
-		target[n > 0 ? n : 0] = '\0';
-		found = strcmp(target, wanted) == 0;
-	}
-	if (fds)
-		(void)closedir(fds);
-	return found;
-}
-
-static void read_name(const char *pid, char *ret, size_t size)
-{
-	char path[64];
-	FILE *file;
-
-	(void)snprintf(path, sizeof path, "/proc/%.20s/comm", pid);
-	file = fopen(path, "re");
-	if (!file)
-		return;
-	if (!fgets(ret, (int)size, file))
-		ret[0] = '\0';
-	(void)fclose(file);
-	/* the user of the process chooses this name */
-	for (char *s = ret; *s; s++)
-		if (*s == '\n')
-			*s = '\0';
-		else if (*s < ' ' || *s > '~')
-			*s = '?';
-}
-
-static void find_process(unsigned long inode, struct port_holder *holder)
-{
-	const struct dirent *entry;
-	DIR *proc = opendir("/proc");
-
-	while (proc && (entry = readdir(proc))) {
-		if (entry->d_name[0] < '1' || entry->d_name[0] > '9' ||
-		    !has_socket(entry->d_name, inode))
-			continue;
-		holder->pid = (pid_t)strtol(entry->d_name, NULL, 10);
-		read_name(entry->d_name, holder->name, sizeof holder->name);
-		break;
-	}
-	if (proc)
-		(void)closedir(proc);
+	(void)snprintf(wanted, sizeof wanted, "socket:[%lu]", *(const unsigned long *)inode);
+	return strcmp(target, wanted) == 0;
 }
 
 int port_find_holder(bool tcp, const struct sockaddr_storage *address, struct port_holder *ret)
@@ -164,7 +114,7 @@ int port_find_holder(bool tcp, const struct sockaddr_storage *address, struct po
 	if (r < 0)
 		return r;
 	holder.uid = (uid_t)row.uid;
-	find_process(row.inode, &holder);
+	holder.pid = program_find_holder(is_socket, &row.inode, holder.name);
 	*ret = holder;
 	return 0;
 }
@@ -185,13 +135,8 @@ void port_describe(const struct port_holder *holder, char ret[PORT_TEXT_SIZE])
 
 bool port_needs_root(uint16_t port)
 {
-	FILE *file = fopen("/proc/sys/net/ipv4/ip_unprivileged_port_start", "re");
 	char line[16];
 
-	if (!file)
-		return false;
-	if (!fgets(line, sizeof line, file))
-		line[0] = '\0';
-	(void)fclose(file);
-	return port < strtoul(line, NULL, 10);
+	return file_line("/proc/sys/net/ipv4/ip_unprivileged_port_start", line, sizeof line) &&
+	       port < strtoul(line, NULL, 10);
 }

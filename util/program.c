@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "util/program.h"
 
+#include "util/file.h"
+#include "util/parse.h"
+
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <spawn.h>
@@ -89,4 +93,51 @@ int program_complete(char *const argv[], int in, int out, int error)
 	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		;
 	return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE;
+}
+
+/* ---- programs of others ---- */
+
+static bool holds(pid_t pid, program_match_fn *is_it, const void *what)
+{
+	char path[32], target[PATH_MAX];
+	const struct dirent *entry;
+	bool found = false;
+	DIR *fds;
+
+	(void)snprintf(path, sizeof path, "/proc/%d/fd", (int)pid);
+	fds = opendir(path);
+	if (!fds)
+		return false;
+	while (!found && (entry = readdir(fds))) {
+		ssize_t n = readlinkat(dirfd(fds), entry->d_name, target, sizeof target - 1);
+
+		target[n > 0 ? n : 0] = '\0';
+		found = n > 0 && is_it(target, dirfd(fds), entry->d_name, what);
+	}
+	(void)closedir(fds);
+	return found;
+}
+
+pid_t program_find_holder(program_match_fn *is_it, const void *what, char ret[PROGRAM_NAME_SIZE])
+{
+	DIR *proc = opendir("/proc");
+	const struct dirent *entry;
+	bool found = false;
+	uint64_t pid = 0;
+	char path[32];
+
+	if (!proc)
+		return 0;
+	while (!found && (entry = readdir(proc)))
+		found = parse_u64(entry->d_name, 1, INT_MAX, &pid) >= 0 &&
+			holds((pid_t)pid, is_it, what);
+	(void)closedir(proc);
+	if (!found)
+		return 0;
+	(void)snprintf(path, sizeof path, "/proc/%d/comm", (int)pid);
+	(void)file_line(path, ret, PROGRAM_NAME_SIZE);
+	for (char *s = ret; *s; s++) /* the user of the process chooses this name */
+		if (*s < ' ' || *s > '~')
+			*s = '?';
+	return (pid_t)pid;
 }

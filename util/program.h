@@ -2,11 +2,12 @@
 #ifndef HF_UTIL_PROGRAM_H
 #define HF_UTIL_PROGRAM_H
 
-/* Our own programs. */
+/* Our own programs, and which program of others has something open. */
 
 #include "util/cleanup.h"
 
 #include <limits.h>
+#include <stdbool.h>
 
 /* Where a program is: beside the running program in a build tree, else where `make install` puts
  * it. -ENOENT; -EACCES: this user may not go there or not run it; -errno. */
@@ -19,5 +20,12 @@ _must_check_ int program_complete(char *const argv[], int in, int out, int error
 enum { PROGRAM_REASON_SIZE = PATH_MAX + 100 };
 /* What such an error means, with the folder that this user may not enter. */
 const char *program_reason(int error, char ret[PROGRAM_REASON_SIZE]);
+
+/* Whether the link `name` in `folder`, which is /proc/PID/fd, is what is looked for. */
+typedef bool program_match_fn(const char *target, int folder, const char *name, const void *what);
+#define PROGRAM_NAME_SIZE 16
+/* Looks at every process. The first one that has it open, and its name if that can be read; 0: none
+ * that can be seen. */
+pid_t program_find_holder(program_match_fn *is_it, const void *what, char ret[PROGRAM_NAME_SIZE]);
 
 #endif

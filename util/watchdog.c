@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "util/watchdog.h"
 
+#include "util/file.h"
 #include "util/log.h"
+#include "util/program.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -189,4 +191,61 @@ void watchdog_close(struct watchdog *watchdog)
 	(void)watchdog->io->ioctl(watchdog->fd, WDIOC_SETOPTIONS, &disable);
 	(void)watchdog->io->close(watchdog->fd);
 	watchdog->fd = -1;
+}
+
+/* ---- who else feeds it: for the one sentence in which it is refused ---- */
+
+struct sought {
+	const char *path;
+	bool device;	 /* else it is looked for by its path alone */
+	dev_t number[2]; /* the first watchdog has two */
+};
+
+/* "MAJOR:MINOR", as sysfs tells it. */
+static dev_t number_of_first(void)
+{
+	char line[32] = "", *end;
+	unsigned long major;
+
+	(void)file_line(FIRST "/dev", line, sizeof line);
+	major = strtoul(line, &end, 10);
+	if (end == line || *end != ':')
+		return 0;
+	return makedev((unsigned int)major, (unsigned int)strtoul(end + 1, NULL, 10));
+}
+
+static struct sought look_for(const char *path)
+{
+	const dev_t first = number_of_first(), old = makedev(OLD_MAJOR, OLD_MINOR);
+	struct stat st;
+
+	if (stat(path, &st) < 0 || !S_ISCHR(st.st_mode))
+		return (struct sought){.path = path};
+	if (first && (st.st_rdev == first || st.st_rdev == old))
+		return (struct sought){path, true, {first, old}};
+	return (struct sought){path, true, {st.st_rdev, st.st_rdev}};
+}
+
+/* Only what lies where devices do is looked at closer: a file of a dead server would hang. */
+static bool is_it(const char *target, int folder, const char *name, const void *what)
+{
+	const struct sought *w = what;
+	struct stat st;
+
+	if (strcmp(target, w->path) == 0)
+		return true;
+	return w->device && strncmp(target, "/dev/", 5) == 0 &&
+	       fstatat(folder, name, &st, 0) == 0 && S_ISCHR(st.st_mode) &&
+	       (st.st_rdev == w->number[0] || st.st_rdev == w->number[1]);
+}
+
+bool watchdog_holder(const char *path, char *ret, size_t size)
+{
+	const struct sought sought = look_for(path);
+	char name[PROGRAM_NAME_SIZE] = "a process";
+	pid_t pid = program_find_holder(is_it, &sought, name);
+
+	if (pid)
+		(void)snprintf(ret, size, "%s (pid %d)", name, (int)pid);
+	return pid;
 }

@@ -5,6 +5,7 @@
  * the agent, once, and lowers the rights of that connection before handing it over.
  */
 #include "ctl/channel/internal.h"
+#include "util/file.h"
 
 #include <errno.h>
 #include <grp.h>
@@ -15,26 +16,6 @@
 #include <sys/socket.h>
 
 #define NOBODY 65534
-
-/* One byte, and a descriptor. */
-struct parcel {
-	struct iovec data;
-	struct msghdr message;
-	union {
-		struct cmsghdr head;
-		char space[CMSG_SPACE(sizeof(int))];
-	} control;
-	char byte;
-};
-
-static void wrap(struct parcel *p)
-{
-	*p = (struct parcel){.data = {&p->byte, 1}};
-	p->message = (struct msghdr){.msg_iov = &p->data,
-				     .msg_iovlen = 1,
-				     .msg_control = &p->control,
-				     .msg_controllen = sizeof p->control};
-}
 
 /* ---- the parent ---- */
 
@@ -72,18 +53,11 @@ static int on_asked(sd_event_source *, int fd, uint32_t, void *userdata)
 	char origin[NAME_SIZE] = "";
 	ssize_t n = recv(fd, origin, sizeof origin - 1, MSG_DONTWAIT);
 	_cleanup_close_ int agent = -1;
-	struct parcel p;
 
 	if (n > 0 && child->carrier->vouches(child->kind, origin))
 		agent = reach_agent(child->carrier, origin);
-	if (agent >= 0) {
-		wrap(&p);
-		p.control.head = (struct cmsghdr){.cmsg_len = CMSG_LEN(sizeof agent),
-						  .cmsg_level = SOL_SOCKET,
-						  .cmsg_type = SCM_RIGHTS};
-		memcpy(CMSG_DATA(&p.control.head), &agent, sizeof agent);
-		(void)sendmsg(fd, &p.message, MSG_DONTWAIT | MSG_NOSIGNAL); /* or it has gone */
-	}
+	if (agent >= 0)
+		(void)!file_send(fd, "", 1, (struct file_parcel){1, {agent}}); /* or it has gone */
 	door_close(child); /* closed without a descriptor means no */
 	return 0;
 }
@@ -114,19 +88,16 @@ bool door_become_nobody(void)
 int door_ask(const struct relay *relay)
 {
 	const struct end door = {.fd = relay->door};
-	struct parcel p;
-	int r, fd;
+	struct file_parcel parcel;
+	char byte;
+	int r;
 
 	if (send(door.fd, relay->origin, strlen(relay->origin), MSG_NOSIGNAL) < 0)
 		return -errno;
 	r = relay_wait(relay, &door, POLLIN);
 	if (r < 0)
 		return r;
-	wrap(&p);
-	if (recvmsg(door.fd, &p.message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC) <= 0 ||
-	    p.message.msg_controllen < CMSG_LEN(sizeof fd) ||
-	    p.control.head.cmsg_type != SCM_RIGHTS)
+	if (file_receive(door.fd, &byte, 1, MSG_DONTWAIT, &parcel) <= 0 || parcel.n == 0)
 		return -ECONNREFUSED;
-	memcpy(&fd, CMSG_DATA(&p.control.head), sizeof fd);
-	return fd;
+	return parcel.fd[0];
 }
