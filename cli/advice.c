@@ -55,13 +55,9 @@ void advice_print(FILE *out, const json_t *status)
 void advise_detection(const struct cli *cli)
 {
 	_cleanup_json_ json_t *status = NULL;
-	struct cli quiet = *cli;
+	struct cli quiet = call_quietly(cli);
 
-	quiet.err = fopen("/dev/null", "we");
-	if (!quiet.err)
-		return;
 	if (call_status(&quiet, &status) == CLI_OK)
 		advice_print(cli->out, status);
 	(void)fflush(cli->out);
-	(void)fclose(quiet.err);
 }

@@ -273,6 +273,18 @@ enum cli_exit call_status(struct cli *cli, json_t **ret)
 	return CLI_OK;
 }
 
+struct cli call_quietly(const struct cli *cli)
+{
+	static FILE *nowhere;
+	struct cli quiet = *cli;
+
+	if (!nowhere)
+		nowhere = fopen("/dev/null", "we");
+	quiet.err = nowhere ? nowhere : cli->err;
+	quiet.json = false;
+	return quiet;
+}
+
 enum cli_exit call_for_key(struct cli *cli, const char *method, json_t *parameters,
 			   uint64_t timeout_us, const char *next)
 {

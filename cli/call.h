@@ -26,6 +26,9 @@ _must_check_ enum cli_exit call_for_key(struct cli *cli, const char *method, jso
 /* The Status object. */
 _must_check_ enum cli_exit call_status(struct cli *cli, json_t **ret);
 
+/* A copy of `cli` that says nothing of what goes wrong. */
+struct cli call_quietly(const struct cli *cli);
+
 /* Keys of other sites. They are no part of a command: each user of a machine sees the arguments of
  * all programs that run there. */
 

@@ -16,17 +16,13 @@
  * read it. */
 static int open_present(const struct cli *cli)
 {
-	_cleanup_free_ char *text = NULL, *said = NULL;
-	struct cli quiet = *cli;
-	size_t n = 0, n_said = 0;
+	_cleanup_free_ char *text = NULL;
+	struct cli quiet = call_quietly(cli);
+	size_t n = 0;
 	int fd = -1;
 
-	quiet.err = quiet.out = open_memstream(&said, &n_said);
-	if (!quiet.err)
-		return -1;
 	if (config_get_text(&quiet, &text, &n) == CLI_OK)
 		fd = file_in_memory("present", text, n);
-	(void)fclose(quiet.err);
 	return fd >= 0 && fcntl(fd, F_SETFD, 0) == 0 ? fd : -1;
 }
 

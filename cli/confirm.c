@@ -8,27 +8,6 @@
 
 #include <string.h>
 
-/* What becomes of the groups, by the code that decides in the agent; NULL: that cannot be told. */
-static json_t *foresee(const struct cli *cli, const char *fault, const char *server)
-{
-	_cleanup_json_ json_t *state = NULL;
-	char option[128];
-	char *argv[] = {(char *)TOOL, (char *)"simulate", (char *)"json", option, NULL};
-	struct cli quiet = *cli; /* the question is asked all the same */
-	json_t *answer = NULL;
-
-	quiet.json = false;
-	quiet.err = fopen("/dev/null", "we");
-	if (!quiet.err)
-		return NULL;
-	(void)snprintf(option, sizeof option, "%s=%s", fault, server);
-	if (simulate_state(&quiet, &state) != CLI_OK ||
-	    tool_ask(&quiet, argv, state, &answer) != CLI_OK)
-		answer = NULL;
-	(void)fclose(quiet.err);
-	return answer;
-}
-
 static size_t count_running(const json_t *status, const char *server)
 {
 	const json_t *group;
@@ -42,9 +21,12 @@ static size_t count_running(const json_t *status, const char *server)
 size_t confirm_groups(struct cli *cli, const json_t *status, const char *server, const char *fault)
 {
 	size_t n = count_running(status, server);
-	_cleanup_json_ json_t *future = n && server ? foresee(cli, fault, server) : NULL;
+	_cleanup_json_ json_t *future = NULL;
+	struct cli quiet = call_quietly(cli);
 	const json_t *group;
 
+	if (n && server) /* if that cannot be told, the question is asked all the same */
+		(void)!tool_foresee(&quiet, fault, server, &future);
 	field_each (group, status, "groups") {
 		const char *name = field_string(group, "name");
 		const char *current = field_string(group, "current");

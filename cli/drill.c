@@ -149,21 +149,16 @@ static bool find_monitor(struct drill *d)
 /* What the same code says will happen. A move goes where the cluster says, so it needs none. */
 static bool predict(struct drill *d)
 {
-	_cleanup_json_ json_t *state = NULL, *answer = NULL;
-	char fault[160];
-	char *argv[] = {(char *)TOOL, (char *)"simulate", (char *)"json", fault, NULL};
+	_cleanup_json_ json_t *answer = NULL;
+	char place[2 * sizeof d->from];
 	const json_t *group;
 
 	if (!ways[d->way].fault) {
 		copy(d->expected, sizeof d->expected, d->args->arg[1] ? d->args->arg[1] : "");
 		return true;
 	}
-	if (d->way == WAY_MONITOR)
-		snprintf(fault, sizeof fault, "fail=%s@%s", d->monitor, d->from);
-	else
-		snprintf(fault, sizeof fault, "%s=%s", ways[d->way].fault, d->from);
-	if (simulate_state(d->cli, &state) != CLI_OK ||
-	    tool_ask(d->cli, argv, state, &answer) != CLI_OK) {
+	snprintf(place, sizeof place, "%s%s%s", d->monitor, *d->monitor ? "@" : "", d->from);
+	if (tool_foresee(d->cli, ways[d->way].fault, place, &answer) != CLI_OK) {
 		say(d, false, "what will happen can be simulated", "");
 		return false;
 	}

@@ -92,7 +92,7 @@ static const char *own_status(const json_t *status, unsigned int link)
 	return n.bad > 0 ? "Error" : socket_status(status, link);
 }
 
-const char *heartbeat_status(const json_t *status, const json_t *server, unsigned int link)
+static const char *lan_status(const json_t *status, const json_t *server, unsigned int link)
 {
 	struct links others;
 
@@ -109,7 +109,7 @@ const char *heartbeat_status(const json_t *status, const json_t *server, unsigne
 }
 
 /* By the newest word of `from`. */
-char heartbeat_mark(const json_t *from, const json_t *to, unsigned int link)
+static char lan_mark(const json_t *from, const json_t *to, unsigned int link)
 {
 	const json_t *number;
 
@@ -123,17 +123,10 @@ char heartbeat_mark(const json_t *from, const json_t *to, unsigned int link)
 	return field_bool(from, "self") && pair_is(to, link, "Unused") ? '-' : 'x';
 }
 
-/* ---- kernels ---- */
-
-unsigned int kernel_heartbeat_count(const json_t *status)
-{
-	const json_t *kernel = field_object(status, "kernel");
-
-	return kernel && !field_is(kernel, "state", "off") ? heartbeat_count(status) : 0;
-}
+/* ---- kernels, and the quorum disk ---- */
 
 /* A kernel may well answer on a server whose agent is dead. */
-const char *kernel_heartbeat_status(const json_t *status, const json_t *server, unsigned int link)
+static const char *kernel_status(const json_t *status, const json_t *server, unsigned int link)
 {
 	const json_t *row = find_link(server, link);
 	const char *word = row ? field_string(row, "kernel_status") : "Unused";
@@ -145,30 +138,7 @@ const char *kernel_heartbeat_status(const json_t *status, const json_t *server, 
 	return render_status_word(word);
 }
 
-/* Only what this node finds out itself: of what others ask and hear it knows nothing. */
-static char mark_of(const char *word, const json_t *from, const json_t *to)
-{
-	if (from != to && !field_bool(from, "self"))
-		return '-';
-	if (strcmp(word, "Normal") == 0)
-		return 'o';
-	return strcmp(word, "Error") == 0 || strcmp(word, "Offline") == 0 ? 'x' : '-';
-}
-
-char kernel_heartbeat_mark(const json_t *status, const json_t *from, const json_t *to,
-			   unsigned int link)
-{
-	return mark_of(kernel_heartbeat_status(status, to, link), from, to);
-}
-
-/* ---- the quorum disk ---- */
-
-unsigned int disk_heartbeat_count(const json_t *status)
-{
-	return field_object(status, "quorum_disk") ? 1 : 0;
-}
-
-const char *disk_heartbeat_status(const json_t *server)
+static const char *disk_status(const json_t *server)
 {
 	const char *word = field_string(server, "disk_status");
 
@@ -177,7 +147,53 @@ const char *disk_heartbeat_status(const json_t *server)
 					  : word);
 }
 
-char disk_heartbeat_mark(const json_t *from, const json_t *to)
+/* ---- all of them ---- */
+
+bool heartbeat_get(const json_t *status, unsigned int number, struct heartbeat *ret)
 {
-	return mark_of(disk_heartbeat_status(to), from, to);
+	static const struct heartbeat kinds[] = {
+		{.kind = HEARTBEAT_LAN, .type = "lanhb", .comment = "LAN Heartbeat"},
+		{.kind = HEARTBEAT_KERNEL,
+		 .type = "lankhb",
+		 .comment = "Kernel Mode LAN Heartbeat"},
+		{.kind = HEARTBEAT_DISK, .type = "diskhb", .comment = "DISK Heartbeat"},
+	};
+	const json_t *kernel = field_object(status, "kernel");
+	const unsigned int links = heartbeat_count(status);
+	const unsigned int n[] = {links, kernel && !field_is(kernel, "state", "off") ? links : 0,
+				  field_object(status, "quorum_disk") ? 1 : 0};
+
+	for (size_t k = 0; k < sizeof n / sizeof *n; number -= n[k++]) {
+		if (number >= n[k])
+			continue;
+		*ret = kinds[k];
+		ret->link = number;
+		(void)snprintf(ret->name, sizeof ret->name, "%s%u", ret->type, number + 1);
+		return true;
+	}
+	return false;
+}
+
+const char *heartbeat_status(const json_t *status, const json_t *server, unsigned int number)
+{
+	struct heartbeat h;
+
+	if (!heartbeat_get(status, number, &h) || h.kind == HEARTBEAT_DISK)
+		return disk_status(server);
+	return (h.kind == HEARTBEAT_LAN ? lan_status : kernel_status)(status, server, h.link);
+}
+
+/* Of kernels and the disk a node knows only what it finds out itself. */
+char heartbeat_mark(const json_t *status, const json_t *from, const json_t *to, unsigned int number)
+{
+	const char *word;
+
+	if (number < heartbeat_count(status))
+		return lan_mark(from, to, number);
+	if (from != to && !field_bool(from, "self"))
+		return '-';
+	word = heartbeat_status(status, to, number);
+	if (strcmp(word, "Normal") == 0)
+		return 'o';
+	return strcmp(word, "Error") == 0 || strcmp(word, "Offline") == 0 ? 'x' : '-';
 }

@@ -65,15 +65,10 @@ static void ask_groups(struct may *m, const json_t *status)
 
 static enum cli_exit ask_future(struct may *m)
 {
-	_cleanup_json_ json_t *state = NULL, *future = NULL;
-	char option[80];
-	char *argv[] = {(char *)TOOL, (char *)"simulate", (char *)"json", option, NULL};
-	enum cli_exit code = simulate_state(m->cli, &state);
+	_cleanup_json_ json_t *future = NULL;
+	enum cli_exit code = tool_foresee(m->cli, "leave", m->node, &future);
 	const json_t *group;
 
-	(void)snprintf(option, sizeof option, "leave=%s", m->node);
-	if (code == CLI_OK)
-		code = tool_ask(m->cli, argv, state, &future);
 	field_each (group, future, "groups")
 		if (*field_string(group, "before") && !*field_string(group, "after"))
 			because(m, "%s", field_string(group, "text"));

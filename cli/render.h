@@ -117,24 +117,21 @@ void render_fence_checks(const struct render *render, const json_t *status);
 
 #define HEARTBEATS_MAX 8
 
-/* How many links there are: names lanhb1..lanhbN. */
+/* Heartbeats have numbers: first the links, then the kernel on each link, then the quorum disk. */
+struct heartbeat {
+	enum { HEARTBEAT_LAN, HEARTBEAT_KERNEL, HEARTBEAT_DISK } kind;
+	const char *type, *comment;
+	unsigned int link;
+	char name[24]; /* "lanhb1" */
+};
+/* How many links there are. */
 unsigned int heartbeat_count(const json_t *status);
-/* State of link `link` (from 0) as a heartbeat resource of `server`. */
-const char *heartbeat_status(const json_t *status, const json_t *server, unsigned int link);
-/* Whether `from` hears `to` on `link`: 'o', 'x', or '-' if it is not known here. */
-char heartbeat_mark(const json_t *from, const json_t *to, unsigned int link);
-
-/* The same for the kernels: names lankhb1..lankhbN; 0 where no kernel path is wanted. A row is
- * about the kernel of `server`, or `to`, and whether it answers. */
-unsigned int kernel_heartbeat_count(const json_t *status);
-const char *kernel_heartbeat_status(const json_t *status, const json_t *server, unsigned int link);
-char kernel_heartbeat_mark(const json_t *status, const json_t *from, const json_t *to,
-			   unsigned int link);
-
-/* These are for the quorum disk, as diskhb1: 1 if there is one. A row is about whether `server`, or
- * `to`, writes to it. */
-unsigned int disk_heartbeat_count(const json_t *status);
-const char *disk_heartbeat_status(const json_t *server);
-char disk_heartbeat_mark(const json_t *from, const json_t *to);
+/* False: there are not so many. */
+bool heartbeat_get(const json_t *status, unsigned int number, struct heartbeat *ret);
+/* Whether the link of `server` works, its kernel answers, or it writes to the disk. */
+const char *heartbeat_status(const json_t *status, const json_t *server, unsigned int number);
+/* Whether `from` hears `to`: 'o', 'x', or '-' if it is not known here. */
+char heartbeat_mark(const json_t *status, const json_t *from, const json_t *to,
+		    unsigned int number);
 
 #endif

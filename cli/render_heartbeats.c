@@ -5,21 +5,9 @@
 
 #define NAME_WIDTH 7 /* "server0"; two more columns from server10 on */
 
-/* Of heartbeat `i`: first those over LAN, then the kernels, then the disk. */
-static char mark(const json_t *status, const json_t *from, const json_t *to, unsigned int i)
+static void heartbeat_rows(const struct render *render, const json_t *status, const json_t *from,
+			   unsigned int n)
 {
-	unsigned int n_lan = heartbeat_count(status), n_kernel = kernel_heartbeat_count(status);
-
-	if (i < n_lan)
-		return heartbeat_mark(from, to, i);
-	return i < n_lan + n_kernel ? kernel_heartbeat_mark(status, from, to, i - n_lan)
-				    : disk_heartbeat_mark(from, to);
-}
-
-static void heartbeat_rows(const struct render *render, const json_t *status, const json_t *from)
-{
-	unsigned int n = heartbeat_count(status) + kernel_heartbeat_count(status) +
-			 disk_heartbeat_count(status);
 	bool many = json_array_size(field_array(status, "servers")) > 10;
 	int width = many ? NAME_WIDTH + 1 : NAME_WIDTH;
 	const json_t *to;
@@ -37,26 +25,24 @@ static void heartbeat_rows(const struct render *render, const json_t *status, co
 		fprintf(render->out, "    %-*s :", width, name);
 		for (unsigned int i = 0; i < n; i++)
 			fprintf(render->out, "%*s%c", i == 0 ? 2 : 4, "",
-				mark(status, from, to, i));
+				heartbeat_mark(status, from, to, i));
 		fputc('\n', render->out);
 	}
 }
 
-static void names(const struct render *render, const json_t *status)
+/* Returns how many heartbeats there are. */
+static unsigned int names(const struct render *render, const json_t *status)
 {
-	unsigned int n_lan = heartbeat_count(status), n_kernel = kernel_heartbeat_count(status);
 	const char *reason = field_string(field_object(status, "kernel"), "reason");
 	bool on = field_is(field_object(status, "kernel"), "state", "on");
+	unsigned int n = 0;
 
-	for (unsigned int i = 0; i < n_lan; i++)
-		fprintf(render->out, "  HB%u : lanhb%u\n", i, i + 1);
-	for (unsigned int i = 0; i < n_kernel; i++)
-		fprintf(render->out, "  HB%u : lankhb%u\n", n_lan + i, i + 1);
-	if (disk_heartbeat_count(status))
-		fprintf(render->out, "  HB%u : diskhb1\n", n_lan + n_kernel);
+	for (struct heartbeat h; heartbeat_get(status, n, &h); n++)
+		fprintf(render->out, "  HB%u : %s\n", n, h.name);
 	if (*reason)
 		text_print(render->out, "  kernel support %s: %s\n",
 			   on ? "not on all interfaces" : "not available", reason);
+	return n;
 }
 
 /* ---- statistics ---- */
@@ -115,11 +101,12 @@ static void kernel_counters(const struct render *render, const json_t *status)
 void render_heartbeats(const struct render *render, const json_t *status)
 {
 	const json_t *server, *link;
+	unsigned int n;
 
 	render_title(render, 18, " HEARTBEAT RESOURCE STATUS ", 20);
 	render_cluster_line(render, status);
 	render_server_list(render, status);
-	names(render, status);
+	n = names(render, status);
 	field_each (server, status, "servers") {
 		double stalled_us = field_number(server, "stalled_us");
 
@@ -129,7 +116,7 @@ void render_heartbeats(const struct render *render, const json_t *status)
 		if (stalled_us > 0)
 			fprintf(render->out, "    holdfastd has not responded for %.1f s\n",
 				stalled_us / 1000000);
-		heartbeat_rows(render, status, server);
+		heartbeat_rows(render, status, server, n);
 	}
 	render_fence_checks(render, status);
 	field_each (server, render->detail ? status : NULL, "servers")

@@ -126,29 +126,17 @@ static void addresses(const struct render *render, const json_t *status, const j
 	}
 }
 
-static void heartbeat(const struct render *render, unsigned int number, const char *type,
-		      unsigned int i, const char *comment)
-{
-	char name[32];
-
-	(void)snprintf(name, sizeof name, "%s%u", type, i + 1);
-	if (render->only && strcmp(name, render->only) != 0)
-		return;
-	fprintf(render->out, " [HB%u : %s]\n", number, name);
-	text_row(render, "Type", type);
-	text_row(render, "Comment", comment);
-}
-
 static void heartbeats(const struct render *render, const json_t *status)
 {
-	unsigned int n = heartbeat_count(status), n_kernel = kernel_heartbeat_count(status);
+	struct heartbeat h;
 
-	for (unsigned int i = 0; i < n; i++)
-		heartbeat(render, i, "lanhb", i, "LAN Heartbeat");
-	for (unsigned int i = 0; i < n_kernel; i++)
-		heartbeat(render, n + i, "lankhb", i, "Kernel Mode LAN Heartbeat");
-	if (disk_heartbeat_count(status))
-		heartbeat(render, n + n_kernel, "diskhb", 0, "DISK Heartbeat");
+	for (unsigned int i = 0; heartbeat_get(status, i, &h); i++) {
+		if (render->only && strcmp(h.name, render->only) != 0)
+			continue;
+		fprintf(render->out, " [HB%u : %s]\n", i, h.name);
+		text_row(render, "Type", h.type);
+		text_row(render, "Comment", h.comment);
+	}
 }
 
 /* ---- the list ---- */

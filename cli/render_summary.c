@@ -27,26 +27,14 @@ static void fencing_item(const struct render *render, const json_t *status, cons
 
 static void servers(const struct render *render, const json_t *status)
 {
-	unsigned int n = heartbeat_count(status), n_kernel = kernel_heartbeat_count(status);
 	const json_t *server;
-	char name[24];
+	struct heartbeat h;
 
 	fputs("  <server>\n", render->out);
 	field_each (server, status, "servers") {
 		render_head(render, server, field_string(server, "status"));
-		for (unsigned int link = 0; link < n; link++) {
-			snprintf(name, sizeof(name), "lanhb%u", link + 1);
-			render_item(render, name, heartbeat_status(status, server, link),
-				    "LAN Heartbeat");
-		}
-		for (unsigned int link = 0; link < n_kernel; link++) {
-			snprintf(name, sizeof(name), "lankhb%u", link + 1);
-			render_item(render, name, kernel_heartbeat_status(status, server, link),
-				    "Kernel Mode LAN Heartbeat");
-		}
-		if (disk_heartbeat_count(status))
-			render_item(render, "diskhb1", disk_heartbeat_status(server),
-				    "DISK Heartbeat");
+		for (unsigned int i = 0; heartbeat_get(status, i, &h); i++)
+			render_item(render, h.name, heartbeat_status(status, server, i), h.comment);
 		fencing_item(render, status, server);
 	}
 }

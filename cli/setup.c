@@ -20,16 +20,10 @@
 static bool is_well(const struct cli *cli)
 {
 	_cleanup_json_ json_t *status = NULL;
-	struct cli quiet = *cli;
-	bool well;
+	struct cli quiet = call_quietly(cli);
 
-	quiet.err = fopen("/dev/null", "we");
-	if (!quiet.err)
-		return true;
-	well = call_status(&quiet, &status) == CLI_OK &&
+	return call_status(&quiet, &status) == CLI_OK &&
 	       field_is(field_object(status, "verdict"), "level", "healthy");
-	(void)fclose(quiet.err);
-	return well;
 }
 
 static enum cli_exit show(struct cli *cli)

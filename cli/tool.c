@@ -85,7 +85,8 @@ enum cli_exit tool_file(struct cli *cli, const char *name, char ret[TOOL_FILE_SI
 
 /* ---- simulate: the tool plays what would happen, with the code that decides in the agent ---- */
 
-enum cli_exit simulate_state(struct cli *cli, json_t **ret)
+/* What `simulate` wants to know: configuration and status of the agent. */
+static enum cli_exit simulate_state(struct cli *cli, json_t **ret)
 {
 	_cleanup_json_ json_t *status = NULL, *config = NULL;
 	enum cli_exit code;
@@ -98,6 +99,17 @@ enum cli_exit simulate_state(struct cli *cli, json_t **ret)
 		return code;
 	*ret = json_pack("{s:s, s:O}", "config", field_string(config, "text"), "status", status);
 	return *ret ? CLI_OK : cli_fail(cli, CLI_FAILED, "NoMemory", "out of memory");
+}
+
+enum cli_exit tool_foresee(struct cli *cli, const char *fault, const char *what, json_t **ret)
+{
+	_cleanup_json_ json_t *state = NULL;
+	char option[160];
+	char *argv[] = {(char *)TOOL, (char *)"simulate", (char *)"json", option, NULL};
+	enum cli_exit code = simulate_state(cli, &state);
+
+	(void)snprintf(option, sizeof option, "%s=%s", fault, what);
+	return code == CLI_OK ? tool_ask(cli, argv, state, ret) : code;
 }
 
 static enum cli_exit load_state(struct cli *cli, const char *path, json_t **ret)

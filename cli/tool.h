@@ -29,8 +29,10 @@ void advice_print(FILE *out, const json_t *status);
 
 cli_function cli_setup, cli_node_remove;
 
-/* What `simulate` wants to know: configuration and status of the agent. */
-_must_check_ enum cli_exit simulate_state(struct cli *cli, json_t **ret);
+/* What would become of the groups, by the code that decides in the agent. `fault` is an option of
+ * `simulate`, and `what` its value. *ret is the caller's. */
+_must_check_ enum cli_exit tool_foresee(struct cli *cli, const char *fault, const char *what,
+					json_t **ret);
 
 /* A file name that begins with '-' must not become an option. */
 #define TOOL_FILE_SIZE (PATH_MAX + 3)
