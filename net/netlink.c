@@ -3,6 +3,8 @@
 #include "include/net.h"
 
 #include <errno.h>
+#include <linux/fib_rules.h>
+#include <linux/filter.h>
 #include <linux/if_addr.h>
 #include <linux/ip.h>
 #include <linux/neighbour.h>
@@ -186,6 +188,23 @@ int netlink_dump(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *arg
 	return r;
 }
 
+/* With the head of its family. NULL: no memory. */
+static struct nl_msg *new_message(int type, int flags, void *head, size_t size)
+{
+	_cleanup_msg_ struct nl_msg *msg = nlmsg_alloc_simple(type, flags);
+
+	return msg && nlmsg_append(msg, head, size, NLMSG_ALIGNTO) >= 0 ? TAKE_PTR(msg) : NULL;
+}
+
+/* Sends what has no answer but whether it is done, and frees it. NULL: there was no memory. */
+static int order(struct netlink *n, struct nl_msg *msg)
+{
+	int r = msg ? netlink_request(n, msg, NULL, NULL) : -ENOMEM;
+
+	nlmsg_free(msg);
+	return r;
+}
+
 static int put_bytes(struct nl_msg *msg, int type, const void *bytes, size_t size)
 {
 	return nla_put(msg, type, (int)size, bytes) < 0 ? -EMSGSIZE : 0;
@@ -206,14 +225,13 @@ static int put_broadcast(struct nl_msg *msg, const struct net_address *a)
 /* Without IFA_ADDRESS the kernel would remove the first with this address, whatever its prefix. */
 static struct nl_msg *address_message(int type, int flags, const struct net_address *a)
 {
-	_cleanup_msg_ struct nl_msg *msg = nlmsg_alloc_simple(type, flags | NLM_F_ACK);
 	struct ifaddrmsg body = {.ifa_family = a->ip.family,
 				 .ifa_prefixlen = a->prefix,
 				 .ifa_flags = a->lifetime_s ? 0 : IFA_F_PERMANENT,
 				 .ifa_index = (unsigned int)a->link};
+	_cleanup_msg_ struct nl_msg *msg = new_message(type, flags | NLM_F_ACK, &body, sizeof body);
 
-	if (!msg || nlmsg_append(msg, &body, sizeof(body), NLMSG_ALIGNTO) < 0 ||
-	    put_bytes(msg, IFA_LOCAL, a->ip.bytes, net_ip_size(a->ip.family)) < 0 ||
+	if (!msg || put_bytes(msg, IFA_LOCAL, a->ip.bytes, net_ip_size(a->ip.family)) < 0 ||
 	    put_bytes(msg, IFA_ADDRESS, a->subnet.bytes, net_ip_size(a->ip.family)) < 0)
 		return NULL;
 	return TAKE_PTR(msg);
@@ -242,9 +260,7 @@ static struct nl_msg *add_message(const struct net_address *a, bool replace)
 
 int netlink_address_add(struct netlink *n, const struct net_address *a, bool replace)
 {
-	_cleanup_msg_ struct nl_msg *msg = add_message(a, replace);
-
-	return msg ? netlink_request(n, msg, NULL, NULL) : -ENOMEM;
+	return order(n, add_message(a, replace));
 }
 
 /* Writes the requests behind each other into the buffer. Only the last asks for an answer: of the
@@ -312,29 +328,22 @@ void netlink_address_add_all(struct netlink *n, const struct net_address *const 
 
 int netlink_address_delete(struct netlink *n, const struct net_address *a)
 {
-	_cleanup_msg_ struct nl_msg *msg = address_message(RTM_DELADDR, 0, a);
-
-	return msg ? netlink_request(n, msg, NULL, NULL) : -ENOMEM;
+	return order(n, address_message(RTM_DELADDR, 0, a));
 }
 
 int netlink_dump_addresses(struct netlink *n, int family, int link, netlink_fn fn, void *arg)
 {
 	struct ifaddrmsg body = {.ifa_family = (uint8_t)family, .ifa_index = (unsigned int)link};
-	_cleanup_msg_ struct nl_msg *msg = nlmsg_alloc_simple(RTM_GETADDR, NLM_F_DUMP);
+	_cleanup_msg_ struct nl_msg *msg = new_message(RTM_GETADDR, NLM_F_DUMP, &body, sizeof body);
 
-	if (!msg || nlmsg_append(msg, &body, sizeof(body), NLMSG_ALIGNTO) < 0)
-		return -ENOMEM;
-	return netlink_dump(n, msg, fn, arg);
+	return msg ? netlink_dump(n, msg, fn, arg) : -ENOMEM;
 }
 
 static struct nl_msg *link_message(int type, int flags, int index)
 {
-	_cleanup_msg_ struct nl_msg *msg = nlmsg_alloc_simple(type, flags);
 	struct ifinfomsg body = {.ifi_family = AF_UNSPEC, .ifi_index = index};
 
-	if (!msg || nlmsg_append(msg, &body, sizeof(body), NLMSG_ALIGNTO) < 0)
-		return NULL;
-	return TAKE_PTR(msg);
+	return new_message(type, flags, &body, sizeof body);
 }
 
 int netlink_dump_links(struct netlink *n, netlink_fn fn, void *arg)
@@ -349,21 +358,19 @@ int netlink_dump_links(struct netlink *n, netlink_fn fn, void *arg)
 
 int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void *arg)
 {
-	_cleanup_msg_ struct nl_msg *msg = nlmsg_alloc_simple(RTM_GETNEIGH, NLM_F_DUMP);
 	struct ndmsg body = {.ndm_family = AF_UNSPEC};
+	_cleanup_msg_ struct nl_msg *msg =
+		new_message(RTM_GETNEIGH, NLM_F_DUMP, &body, sizeof body);
 
-	if (!msg || nlmsg_append(msg, &body, sizeof(body), NLMSG_ALIGNTO) < 0)
-		return -ENOMEM;
-	return netlink_dump(n, msg, fn, arg);
+	return msg ? netlink_dump(n, msg, fn, arg) : -ENOMEM;
 }
 
 int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *ip)
 {
-	_cleanup_msg_ struct nl_msg *msg = nlmsg_alloc_simple(RTM_DELNEIGH, NLM_F_ACK);
 	struct ndmsg body = {.ndm_family = ip->family, .ndm_ifindex = link};
+	_cleanup_msg_ struct nl_msg *msg = new_message(RTM_DELNEIGH, NLM_F_ACK, &body, sizeof body);
 
-	if (!msg || nlmsg_append(msg, &body, sizeof(body), NLMSG_ALIGNTO) < 0 ||
-	    put_bytes(msg, NDA_DST, ip->bytes, net_ip_size(ip->family)) < 0)
+	if (!msg || put_bytes(msg, NDA_DST, ip->bytes, net_ip_size(ip->family)) < 0)
 		return -ENOMEM;
 	return netlink_request(n, msg, NULL, NULL);
 }
@@ -434,4 +441,125 @@ int netlink_monitor_read(struct netlink *n, netlink_fn fn, void *arg)
 			return r;
 	}
 	return 1;
+}
+
+/* ---- routes and rules: a rule has the same head as a route, and most attributes ---- */
+
+_Static_assert(sizeof(struct rtmsg) == sizeof(struct fib_rule_hdr) &&
+		       (int)RTA_DST == (int)FRA_DST && (int)RTA_TABLE == (int)FRA_TABLE &&
+		       (int)RTA_PRIORITY == (int)FRA_PRIORITY &&
+		       (int)RTN_UNICAST == (int)FR_ACT_TO_TBL,
+	       "rules are like routes");
+
+static int put_u32(struct nl_msg *msg, int type, uint32_t value)
+{
+	return value ? nla_put(msg, type, sizeof value, &value) : 0;
+}
+
+/* Nothing if it has no bits. */
+static int put_prefix(struct nl_msg *msg, int type, const struct net_prefix *prefix)
+{
+	return prefix->length ? nla_put(msg, type, (int)net_ip_size(prefix->family), prefix->bytes)
+			      : 0;
+}
+
+static int put_rule(struct nl_msg *msg, const struct net_route *r)
+{
+	const uint8_t proto = NET_ROUTE_PROTO;
+	const uint32_t suppress = r->suppress - 1U;
+	int k = nla_put(msg, FRA_PROTOCOL, sizeof proto, &proto);
+
+	k |= put_prefix(msg, FRA_SRC, &r->from);
+	k |= put_u32(msg, FRA_FWMARK, r->mark);
+	k |= put_u32(msg, FRA_FWMASK, r->mark ? r->mark_mask : 0);
+	if (r->suppress)
+		k |= nla_put(msg, FRA_SUPPRESS_PREFIXLEN, sizeof suppress, &suppress);
+	if (r->interface[0])
+		k |= nla_put(msg, FRA_IIFNAME, (int)strlen(r->interface) + 1, r->interface);
+	return k;
+}
+
+static int put_route(struct nl_msg *msg, const struct net_route *r, int link)
+{
+	int k = put_prefix(msg, RTA_PREFSRC, &r->from);
+	struct nlattr *metrics;
+
+	k |= put_prefix(msg, RTA_GATEWAY, &r->via);
+	k |= put_u32(msg, RTA_OIF, (uint32_t)link);
+	if (!r->mtu)
+		return k;
+	metrics = nla_nest_start(msg, RTA_METRICS);
+	k |= metrics ? put_u32(msg, RTAX_MTU, r->mtu) : -1;
+	if (metrics)
+		nla_nest_end(msg, metrics);
+	return k;
+}
+
+static struct nl_msg *route_message(int type, int flags, const struct net_route *r, int link)
+{
+	struct rtmsg body = {.rtm_family = r->to.family,
+			     .rtm_dst_len = r->to.length,
+			     .rtm_src_len = r->rule ? r->from.length : 0,
+			     .rtm_protocol = r->rule ? 0 : NET_ROUTE_PROTO,
+			     .rtm_scope =
+				     r->rule || r->via.family ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
+			     .rtm_type = RTN_UNICAST,
+			     .rtm_flags = r->onlink ? RTNH_F_ONLINK : 0};
+	_cleanup_msg_ struct nl_msg *msg = new_message(type, flags | NLM_F_ACK, &body, sizeof body);
+	int k;
+
+	if (!msg)
+		return NULL;
+	k = put_prefix(msg, RTA_DST, &r->to);
+	k |= put_u32(msg, RTA_TABLE, r->table);
+	k |= put_u32(msg, RTA_PRIORITY, r->metric);
+	k |= r->rule ? put_rule(msg, r) : put_route(msg, r, link);
+	return k < 0 ? NULL : TAKE_PTR(msg);
+}
+
+int netlink_route_add(struct netlink *n, const struct net_route *route, int link, int flags)
+{
+	return order(n, route_message(route->rule ? RTM_NEWRULE : RTM_NEWROUTE,
+				      NLM_F_CREATE | flags, route, link));
+}
+
+int netlink_route_delete(struct netlink *n, const struct net_route *route)
+{
+	return order(n, route_message(route->rule ? RTM_DELRULE : RTM_DELROUTE, 0, route, 0));
+}
+
+int netlink_dump_routes(struct netlink *n, const struct net_route *like, netlink_fn fn, void *arg)
+{
+	struct rtmsg body = {.rtm_family = like->to.family,
+			     .rtm_protocol = like->rule ? 0 : NET_ROUTE_PROTO};
+	_cleanup_msg_ struct nl_msg *msg = new_message(like->rule ? RTM_GETRULE : RTM_GETROUTE,
+						       NLM_F_DUMP, &body, sizeof body);
+	int r;
+
+	if (!msg || (!like->rule && put_u32(msg, RTA_TABLE, like->table) < 0))
+		return -ENOMEM;
+	r = netlink_dump(n, msg, fn, arg);
+	/* There is no such table; or no such family, as with ipv6.disable=1. */
+	return r == -ENOENT || r == -EAFNOSUPPORT ? 0 : r;
+}
+
+int netlink_filter_routes(int fd)
+{
+	enum { DROP = 0, ALL = UINT32_MAX };
+	/* Loads take what they read for big-endian, which the type of a message is not. */
+	struct sock_filter code[] = {
+		BPF_STMT(BPF_LD | BPF_H | BPF_ABS, offsetof(struct nlmsghdr, nlmsg_type)),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, htons(RTM_NEWROUTE), 5, 0),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, htons(RTM_NEWRULE), 4, 0),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, htons(RTM_DELROUTE), 0, 2),
+		BPF_STMT(BPF_LD | BPF_B | BPF_ABS,
+			 NLMSG_HDRLEN + offsetof(struct rtmsg, rtm_protocol)),
+		BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, NET_ROUTE_PROTO, 0, 1),
+		BPF_STMT(BPF_RET | BPF_K, ALL),
+		BPF_STMT(BPF_RET | BPF_K, DROP),
+	};
+	const struct sock_fprog program = {.len = sizeof code / sizeof *code, .filter = code};
+
+	return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program) < 0 ? -errno
+											  : 0;
 }

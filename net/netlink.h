@@ -69,7 +69,7 @@ _must_check_ int netlink_link_set_promote(struct netlink *n, int index, bool on)
 _must_check_ int netlink_monitor_read(struct netlink *n, netlink_fn fn, void *arg);
 
 /*
- * netlink_route.c: routes and rules of ours (NET_ROUTE_PROTO). Here all of a `route` is given: its
+ * Routes and rules of ours (NET_ROUTE_PROTO). Here all of a `route` is given: its
  * family in `to`, and `from`, `table` and `metric` as the kernel has them.
  */
 /* Through `link`; 0: the kernel knows. -EEXIST. */

@@ -23,6 +23,16 @@ static struct nlmsghdr *unconst(const struct nlmsghdr *message)
 	return (struct nlmsghdr *)message;
 }
 
+/* The head of a message, and its attributes up to type `max`. False: it is broken. */
+static bool split(const struct nlmsghdr *message, void *head, int size, struct nlattr **tb, int max)
+{
+	if (!nlmsg_valid_hdr(message, size) ||
+	    nlmsg_parse(unconst(message), size, tb, max, NULL) < 0)
+		return false;
+	memcpy(head, nlmsg_data(message), (size_t)size);
+	return true;
+}
+
 static bool read_u32(const struct nlattr *attribute, uint32_t *ret)
 {
 	if (!attribute || nla_len(attribute) < (int)sizeof(*ret))
@@ -45,10 +55,8 @@ int netlink_parse_address(const struct nlmsghdr *message, struct net_address *re
 	struct net_address a = {0};
 	struct ifaddrmsg body;
 
-	if (!nlmsg_valid_hdr(message, sizeof(body)) ||
-	    nlmsg_parse(unconst(message), sizeof(body), tb, IFA_PROTO, NULL) < 0)
+	if (!split(message, &body, sizeof body, tb, IFA_PROTO))
 		return -EBADMSG;
-	memcpy(&body, nlmsg_data(message), sizeof(body));
 	if (body.ifa_family != AF_INET && body.ifa_family != AF_INET6)
 		return -ENOMSG;
 	if (body.ifa_prefixlen > net_ip_bits(body.ifa_family) || (int)body.ifa_index <= 0)
@@ -102,10 +110,8 @@ int netlink_parse_link(const struct nlmsghdr *message, struct net_link *ret)
 	struct net_link link = {0};
 	struct ifinfomsg body;
 
-	if (!nlmsg_valid_hdr(message, sizeof(body)) ||
-	    nlmsg_parse(unconst(message), sizeof(body), tb, IFLA_AF_SPEC, NULL) < 0)
+	if (!split(message, &body, sizeof body, tb, IFLA_AF_SPEC))
 		return -EBADMSG;
-	memcpy(&body, nlmsg_data(message), sizeof(body));
 	if (body.ifi_family != AF_UNSPEC)
 		return -ENOMSG; /* a bridge port came or went, not the link */
 	name = tb[IFLA_IFNAME];
@@ -159,10 +165,8 @@ int netlink_parse_forwarding(const struct nlmsghdr *message, int *ret_link, bool
 	uint32_t link, forwarding;
 	struct netconfmsg body;
 
-	if (!nlmsg_valid_hdr(message, sizeof(body)) ||
-	    nlmsg_parse(unconst(message), sizeof(body), tb, NETCONFA_FORWARDING, NULL) < 0)
+	if (!split(message, &body, sizeof body, tb, NETCONFA_FORWARDING))
 		return -EBADMSG;
-	memcpy(&body, nlmsg_data(message), sizeof(body));
 	if (body.ncm_family != AF_INET6 || !read_u32(tb[NETCONFA_IFINDEX], &link) ||
 	    !read_u32(tb[NETCONFA_FORWARDING], &forwarding) || (int)link <= 0)
 		return -ENOMSG;
@@ -179,10 +183,8 @@ int netlink_parse_neighbour(const struct nlmsghdr *message, struct sockaddr_stor
 	struct net_ip ip;
 	struct ndmsg body;
 
-	if (!nlmsg_valid_hdr(message, sizeof(body)) ||
-	    nlmsg_parse(unconst(message), sizeof(body), tb, NDA_LLADDR, NULL) < 0)
+	if (!split(message, &body, sizeof body, tb, NDA_LLADDR))
 		return -EBADMSG;
-	memcpy(&body, nlmsg_data(message), sizeof(body));
 	if ((body.ndm_family != AF_INET && body.ndm_family != AF_INET6) ||
 	    !read_ip(tb[NDA_DST], body.ndm_family, &ip) || !tb[NDA_LLADDR] ||
 	    nla_len(tb[NDA_LLADDR]) != NET_MAC_SIZE)
@@ -203,10 +205,8 @@ int netlink_parse_unanswered(const struct nlmsghdr *message, int *ret_link, stru
 	struct net_ip ip;
 	struct ndmsg body;
 
-	if (!nlmsg_valid_hdr(message, sizeof(body)) ||
-	    nlmsg_parse(unconst(message), sizeof(body), tb, NDA_DST, NULL) < 0)
+	if (!split(message, &body, sizeof body, tb, NDA_DST))
 		return -EBADMSG;
-	memcpy(&body, nlmsg_data(message), sizeof(body));
 	if ((body.ndm_family != AF_INET && body.ndm_family != AF_INET6) ||
 	    body.ndm_state != NUD_INCOMPLETE || !read_ip(tb[NDA_DST], body.ndm_family, &ip))
 		return -ENOMSG;
@@ -233,7 +233,7 @@ static uint32_t read_mtu(struct nlattr *metrics)
 	return mtu;
 }
 
-/* A rule has most attributes of a route (netlink_route.c). */
+/* A rule has most attributes of a route (netlink.c). */
 static void read_rule(struct nlattr *const tb[], const struct rtmsg *body, struct net_route *r)
 {
 	const struct nlattr *name = tb[FRA_IIFNAME];
@@ -268,10 +268,8 @@ int netlink_parse_route(const struct nlmsghdr *message, struct net_route *ret)
 	struct nlattr *tb[FRA_PROTOCOL + 1];
 	struct rtmsg body;
 
-	if (!nlmsg_valid_hdr(message, sizeof body) ||
-	    nlmsg_parse(unconst(message), sizeof body, tb, FRA_PROTOCOL, NULL) < 0)
+	if (!split(message, &body, sizeof body, tb, FRA_PROTOCOL))
 		return -EBADMSG;
-	memcpy(&body, nlmsg_data(message), sizeof body);
 	if (r.rule) /* a rule has its protocol as an attribute */
 		body.rtm_protocol = tb[FRA_PROTOCOL] && nla_len(tb[FRA_PROTOCOL]) > 0
 					    ? nla_get_u8(tb[FRA_PROTOCOL])

@@ -3,6 +3,7 @@
 #include "include/net.h"
 #include "net/ip.h"
 #include "util/parse.h"
+#include "util/why.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -16,18 +17,7 @@
 
 /* ---- reading ---- */
 
-static int refuse(char why[static NET_ROUTE_WHY], const char *format, ...)
-	__attribute__((format(printf, 2, 3)));
-
-static int refuse(char why[static NET_ROUTE_WHY], const char *format, ...)
-{
-	va_list args;
-
-	va_start(args, format);
-	(void)vsnprintf(why, NET_ROUTE_WHY, format, args);
-	va_end(args);
-	return -EINVAL;
-}
+#define refuse(why, ...) say_why(why, NET_ROUTE_WHY, -EINVAL, __VA_ARGS__)
 
 static struct net_prefix without_host_part(const struct net_prefix *prefix)
 {
@@ -276,18 +266,7 @@ int net_route_parse(const char *text, bool rule, struct net_route *ret,
 
 /* ---- writing ---- */
 
-static void add(char buf[static NET_ROUTE_STRLEN], const char *format, ...)
-	__attribute__((format(printf, 2, 3)));
-
-static void add(char buf[static NET_ROUTE_STRLEN], const char *format, ...)
-{
-	size_t n = strlen(buf);
-	va_list args;
-
-	va_start(args, format);
-	(void)vsnprintf(buf + n, NET_ROUTE_STRLEN - n, format, args);
-	va_end(args);
-}
+#define add(buf, ...) (void)snprintf(strchr(buf, 0), NET_ROUTE_STRLEN - strlen(buf), __VA_ARGS__)
 
 static void add_prefix(char buf[static NET_ROUTE_STRLEN], const char *word,
 		       const struct net_prefix *prefix)
@@ -326,7 +305,7 @@ static void add_rule(char buf[static NET_ROUTE_STRLEN], const struct net_route *
 		add(buf, "/0x%x", r->mark_mask);
 	add_table(buf, r);
 	if (r->suppress)
-		add(buf, " suppress_prefixlength %u", r->suppress - 1);
+		add(buf, " suppress_prefixlength %u", r->suppress - 1U);
 	add_number(buf, "priority", r->metric);
 }
 
