@@ -116,32 +116,7 @@ enum hb_refusal wire_parse(const uint8_t *data, size_t n, const struct hb_limits
 
 /* Whether a body, which was decoded, leaves out the entries of head.peer: they are as in part 0. */
 bool wire_is_lean(const uint8_t *body, size_t n);
-
-/* ---- hb/wire_head.c ---- */
-
 /* Whether the head says something that the oldest version that is spoken cannot say. */
 bool wire_says_site(const struct vector_head *head);
-
-/* Head, peers, request and answers from cursor->answer on. */
-void wire_put_head(struct codec *c, const struct vector_head *head, const struct hb_limits *limits,
-		   struct hb_cursor *cursor);
-/* Reads one section: head, peers, request or answers. */
-bool wire_get_head(const uint8_t *data, size_t n, unsigned int type, const struct hb_limits *limits,
-		   struct vector_head *ret);
-
-/* ---- hb/wire_rows.c ---- */
-
-/* As many rows as fit; advances the cursor. */
-void wire_put_rows(struct codec *c, const struct vector *v, const struct hb_limits *limits,
-		   struct hb_cursor *cursor);
-/* A hash of what in row `i` is this node's to tell: its own state, and an intent that it wrote. */
-uint32_t wire_row_hash(enum wire_section type, const struct hb_limits *limits,
-		       const struct vector *v, unsigned int i);
-/* How many rows a section has. */
-unsigned int wire_row_count(enum wire_section type, const struct hb_limits *limits,
-			    const struct vector *v);
-/* One section of rows, into the memory that *ret points to. */
-bool wire_get_rows(const uint8_t *data, size_t n, unsigned int type, const struct hb_limits *limits,
-		   struct vector *ret);
 
 #endif

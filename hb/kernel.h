@@ -92,19 +92,6 @@ void kernel_error_begin(void);
 /* Writes "what: reason; likely cause; what libbpf said". Returns r. */
 int kernel_error(char error[HB_ERROR_SIZE], int r, const char *what);
 
-/* ---- hb/kernel_load.c ---- */
-
-/* Opens and loads the programs, on the maps of these descriptors (-1: on new ones). */
-_must_check_ int kernel_load(struct hb_kernel *kernel, int state_fd, int addresses_fd,
-			     char error[HB_ERROR_SIZE]);
-/* Loads the program for units, on the same maps. */
-_must_check_ int kernel_load_unit(struct hb_kernel *kernel, char error[HB_ERROR_SIZE]);
-
-/* ---- hb/kernel_alarm.c ---- */
-
-/* Opens the alarms and the bell, of an object that was loaded with timers. */
-_must_check_ int kernel_alarm_open(struct hb_kernel *kernel);
-
 /* ---- hb/kernel_netlink.c ---- */
 
 typedef int kernel_message_f(const struct nlmsghdr *message, void *arg);
@@ -155,7 +142,6 @@ struct kernel_programs {
 	bool may_raise; /* ours may be put first again, if others have put theirs before it */
 };
 
-struct kernel_hook kernel_hook_of(const struct kernel_link *link, bool egress);
 typedef int kernel_hook_f(const struct kernel_hook *hook, void *arg, char error[HB_ERROR_SIZE]);
 /* The way in, then the way out. 1: all is well; 0: the interface is gone. */
 _must_check_ int kernel_hooks_both(const struct kernel_link *link, kernel_hook_f *f, void *arg,
@@ -177,25 +163,12 @@ _must_check_ int kernel_hook_attach(const struct kernel_hook *hook,
 _must_check_ int kernel_hook_detach(const struct kernel_hook *hook, void *unused,
 				    char error[HB_ERROR_SIZE]);
 
-/* ---- hb/kernel_tcx.c, hb/kernel_tc.c ---- */
-
 /* `known`: a program of ours. -EINVAL: the kernel has no tcx. */
 _must_check_ int kernel_tcx_look(const struct kernel_hook *hook, __u32 known,
 				 struct kernel_seat *ret);
-_must_check_ int kernel_tc_look(const struct kernel_hook *hook, struct kernel_seat *ret);
 /* Attaches before all others, or in the place of our program that is there. */
 _must_check_ int kernel_tcx_attach(const struct kernel_hook *hook, const struct kernel_seat *seat,
 				   int program_fd);
-/* -ENOTUNIQ: there is no hook of its own for what goes out. */
-_must_check_ int kernel_tc_attach(const struct kernel_hook *hook, const struct kernel_seat *seat,
-				  int program_fd);
-/* Moves our program before all others; at no time is none of ours there. */
-_must_check_ int kernel_tcx_raise(const struct kernel_hook *hook, const struct kernel_seat *seat,
-				  int program_fd, int twin_fd);
-_must_check_ int kernel_tc_raise(const struct kernel_hook *hook, const struct kernel_seat *seat,
-				 int program_fd);
-_must_check_ int kernel_tcx_detach(const struct kernel_hook *hook, __u32 id);
-_must_check_ int kernel_tc_detach(const struct kernel_hook *hook, __u32 handle);
 
 /* ---- hb/kernel_attach.c ---- */
 
@@ -222,8 +195,6 @@ struct kernel_left {
  */
 _must_check_ int kernel_take(uint64_t keep, struct kernel_left *ret, char error[HB_ERROR_SIZE]);
 void kernel_left_close(struct kernel_left *left);
-/* Copies protected addresses from a map of former agents. */
-void kernel_take_addresses(int from_fd, int to_fd);
 
 /* ---- hb/kernel_map.c ---- */
 

@@ -128,7 +128,8 @@ static bool reset_state(const struct search *search, int fd)
 	return true;
 }
 
-void kernel_take_addresses(int from_fd, int to_fd)
+/* Copies protected addresses from a map of former agents. */
+static void kernel_take_addresses(int from_fd, int to_fd)
 {
 	uint8_t key[16], *last = NULL;
 	const __u32 one = 1;

@@ -161,10 +161,7 @@ enum hb_refusal lan_take_answer(struct hb_lan *lan, uint8_t node, const struct l
 /* The next answer that waits: true and *ret. */
 bool lan_next_answer(struct hb_lan *lan, struct hb_lan_message *ret);
 
-/* ---- hb/lan_closed.c ---- */
-
-/* Takes in what kernels of peers say by ICMP. */
-void lan_look_closed(struct hb_lan *lan, ha_time now);
+/* ---- hb/lan.c ---- */
 
 /* A host of which the kernel says that it takes nothing on this port. */
 struct lan_closed {
@@ -175,18 +172,7 @@ struct lan_closed {
 bool lan_parse_closed(const uint8_t *data, size_t n, const union lan_address *from,
 		      struct lan_closed *ret);
 
-/* ---- hb/lan.c ---- */
-
 /* Chooses the key that `lan` signs with. */
 void lan_choose_key(struct hb_lan *lan, ha_time now);
-
-/* ---- hb/lan_address.c ---- */
-
-/* With the port; returns the length, 0 for AF_UNSPEC and unknown families. */
-socklen_t lan_address_set(union lan_address *a, const struct sockaddr_storage *from, uint16_t port);
-/* Refuses what would make a socket hear or speak to others than the configured nodes. */
-_must_check_ int lan_check_config(const struct hb_lan_config *config, char error[HB_ERROR_SIZE]);
-/* -errno with a sentence if the caller must give up; else 0, and link->fd or link->error is set. */
-_must_check_ int lan_link_open(struct hb_lan *lan, uint8_t link, char error[HB_ERROR_SIZE]);
 
 #endif
