@@ -159,7 +159,7 @@ _must_check_ int monitor_addresses(struct net *net, struct net_table *table);
 _must_check_ int monitor_filters(struct net *net);
 
 /*
- * choose.c: fills address.link, address.prefix and name. On failure *ret_text and -ENODEV,
+ * place.c: fills address.link, address.prefix and name. On failure *ret_text and -ENODEV,
  * -ENETDOWN: there is no place for it now; -EINVAL: there cannot be one.
  */
 _must_check_ int choose_link(const struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE]);
@@ -168,13 +168,14 @@ _must_check_ int choose_link(const struct net *net, struct fip *f, char ret_text
 bool choose_ignores(const struct net *net, const struct net_fip_config *config,
 		    const struct net_link *link);
 
-/* place.c */
 /* 1: its place is there; 0: it is away, and `why`; -errno: it can never be there. */
 _must_check_ int place_find(struct net *net, struct fip *f);
 /* Adds up to NETLINK_TOGETHER floating IPs. ret[i]: -errno and `why`: it is refused. */
 void place_begin(struct net *net, struct fip *const *fips, size_t n, int *ret, ha_time now);
 /* Puts a floating IP where it belongs now, if it can be. True: it is there. */
 _must_check_ bool place_keep(struct net *net, struct fip *f, ha_time now);
+/* Puts floating IPs behind the node's own addresses. */
+void source_look(struct net *net, ha_time now);
 
 /* announce.c */
 void announce_restart(struct fip *f, ha_time now);
@@ -191,12 +192,6 @@ void probe_step(struct net *net, struct fip *f, ha_time now);
 /* Clients are to be answered at once: after link_back. */
 void neighbours_ask_anew(struct net *net);
 
-/* source.c */
-/* The prefix that a floating IP is to have on the link that it has. */
-uint8_t source_prefix(const struct net_table *t, const struct fip *f);
-/* Puts floating IPs behind the node's own addresses. */
-void source_look(struct net *net, ha_time now);
-
 /* remove.c */
 /* Removes this address and no other. `current`: the table has seen all messages of the kernel. */
 int remove_row(struct net *net, const struct net_address *row, bool current);
@@ -205,13 +200,12 @@ _must_check_ int remove_address(struct net *net, int link, const struct net_ip *
 
 /* rival.c: other hosts that have what is held here: clients may go there. True: it is news. */
 bool rival_heard(struct fip *f, const struct packet_claim *claim, ha_time now);
-bool rival_is_there(const struct fip *f, ha_time now);
 void rival_step(struct net *net, struct fip *f, const struct net_link *link, ha_time now);
 bool rival_is_watched(const struct fip *f);
 /* Asks for some of the addresses that are watched, if it is time. */
 void rival_watch(struct net *net, ha_time now);
 
-/* ask.c */
+/* rival.c: questions of net_fip_ask() */
 void question_begin(struct net *net, struct fip *f, const struct net_question *question,
 		    ha_time now);
 void question_step(struct net *net, struct fip *f, ha_time now);

@@ -10,6 +10,239 @@
 #include <net/if.h>
 #include <stdio.h>
 
+/* ---- the source of connections ---- */
+
+/*
+ * The node's own addresses stay the source of its connections (rule G27). Of IPv4 the kernel takes
+ * the first address of an interface, or of the subnet that a packet goes to. So floating IPs stand
+ * behind the node's own, as secondary ones of its subnet: then they bring no route either, and take
+ * nobody along when they go. Who removes own addresses and adds them again puts them behind ours.
+ */
+
+/* How many addresses are moved at once; then no more for a while: the loop has other work, and
+ * another program may want to be last, too. */
+#define MOVES_MAX 16
+#define PACE_US	  (20 * USEC_PER_MSEC)
+
+/* The prefix that a floating IP is to have on the link that it has. */
+static uint8_t source_prefix(const struct net_table *t, const struct fip *f)
+{
+	const struct net_address *own = table_subnet(t, f->address.link, &f->address.ip);
+	const uint8_t bits = net_ip_bits(f->address.ip.family), wanted = f->config.prefix;
+
+	/* A prefix of another length would be a subnet of its own, with a route; /32 has none. */
+	if (own && (!wanted || (f->address.ip.family == AF_INET && wanted != bits)))
+		return own->prefix;
+	if (wanted)
+		return wanted;
+	return f->address.prefix ? f->address.prefix : bits;
+}
+
+/* Kernels before 5.18 do not keep the mark of ours. */
+static void mark_ours(const struct net *net, struct net_table *t)
+{
+	for (size_t i = 0; i < t->n_addresses; i++)
+		for (size_t k = 0; t->addresses[i].proto == 0 && k < net->fips_used; k++)
+			if (net->fips[k].state == FIP_HELD &&
+			    net->fips[k].address.link == t->addresses[i].link &&
+			    net_ip_equal(&net->fips[k].address.ip, &t->addresses[i].ip))
+				t->addresses[i].proto = NET_ADDRESS_PROTO;
+}
+
+/* Whether `row` stands before the node's first own address of its subnet (`in_subnet`), or else
+ * before the first own primary address of its link. */
+static bool is_before_own(const struct net_table *t, const struct net_address *row, bool in_subnet)
+{
+	bool passed = false;
+
+	for (const struct net_address *a = t->addresses; a < t->addresses + t->n_addresses; a++) {
+		if (a == row)
+			passed = true;
+		if (a->link != row->link || a->ip.family != AF_INET ||
+		    a->proto == NET_ADDRESS_PROTO)
+			continue;
+		if (in_subnet ? a->prefix == row->prefix &&
+					net_ip_same_subnet(&a->subnet, &row->subnet, a->prefix)
+			      : !(a->flags & IFA_F_SECONDARY))
+			return passed;
+	}
+	return false;
+}
+
+static bool is_wrong(const struct net_table *t, const struct net_address *row)
+{
+	return is_before_own(t, row, true) ||
+	       (!(row->flags & IFA_F_SECONDARY) && is_before_own(t, row, false));
+}
+
+/* What is added goes to the end. Meanwhile the same address with another prefix stands in. */
+static void move_behind(struct net *net, const struct fip *f, const struct net_address *row)
+{
+	struct net_address twin = f->address;
+
+	twin.prefix = f->address.prefix == 32 ? 31 : 32;
+	twin.flags = IFA_F_NOPREFIXROUTE;
+	if (netlink_address_add(&net->netlink, &twin, true) < 0)
+		return;
+	if (remove_row(net, row, row->flags & IFA_F_SECONDARY) < 0 ||
+	    netlink_address_add(&net->netlink, &f->address, false) >= 0)
+		(void)remove_row(net, &twin, true);
+	/* else the twin stays for the next look */
+}
+
+static const struct net_address *find(const struct net_table *t, const struct fip *f, bool shaped)
+{
+	for (size_t i = 0; i < t->n_addresses; i++) {
+		const struct net_address *a = &t->addresses[i];
+
+		if (a->link == f->address.link && net_ip_equal(&a->ip, &f->address.ip) &&
+		    (a->prefix == f->address.prefix) == shaped)
+			return a;
+	}
+	return NULL;
+}
+
+/* Returns whether something was changed. */
+static bool put_right(struct net *net, struct fip *f, const struct net_table *t, bool secondary)
+{
+	const struct net_address *row, *other;
+
+	f->address.prefix = source_prefix(t, f);
+	row = find(t, f, true);
+	if (row && !(row->flags & IFA_F_SECONDARY) != secondary && is_wrong(t, row)) {
+		move_behind(net, f, row);
+		return true;
+	}
+	other = secondary ? NULL : find(t, f, false);
+	if (!other || (row && other->proto != NET_ADDRESS_PROTO) ||
+	    (!row && netlink_address_add(&net->netlink, &f->address, false) < 0))
+		return false;
+	return remove_row(net, other, false) >= 0;
+}
+
+void source_look(struct net *net, ha_time now)
+{
+	_cleanup_(table_done) struct net_table t = {0};
+	int left = MOVES_MAX;
+
+	net->sources_stale = false;
+	if (net->fips_used == 0)
+		return;
+	if (monitor_addresses(net, &t) < 0) {
+		net->sources_stale = true;
+		net->sources_at = ha_time_add(now, PACE_US);
+		return;
+	}
+	mark_ours(net, &t);
+	/* Secondary addresses first: when a primary one goes, the next of its subnet takes its
+	 * place, and by then that is none of ours. */
+	for (int pass = 0; pass < 2; pass++)
+		for (size_t i = 0; i < net->fips_used && left > 0; i++)
+			if (net->fips[i].state == FIP_HELD &&
+			    net->fips[i].address.ip.family == AF_INET)
+				left -= put_right(net, &net->fips[i], &t, pass == 0);
+	net->sources_stale = left == 0;
+	if (left < MOVES_MAX)
+		net->sources_at = ha_time_add(now, PACE_US);
+}
+
+/* ---- which link a floating IP belongs to, and why to none at the moment ---- */
+
+/* The link that has the subnet of the floating IP; `current` is preferred. */
+static struct net_link *find_subnet(const struct net *net, const struct fip *f,
+				    const struct net_link *current)
+{
+	const struct net_address *subnet = NULL;
+
+	if (current && current->flags & IFF_UP)
+		subnet = table_subnet(&net->table, current->index, &f->address.ip);
+	if (!subnet)
+		subnet = table_subnet(&net->table, 0, &f->address.ip);
+	return subnet ? table_link(&net->table, subnet->link) : NULL;
+}
+
+/*
+ * What became a port of a bridge or bond has no addresses any more: they are where the subnet is
+ * now. An interface that was only renamed, or has lost its own addresses, keeps the floating IP.
+ */
+static int find_link(const struct net *net, const struct fip *f, struct net_link **ret_link,
+		     char ret_text[NET_TEXT_SIZE])
+{
+	struct net_link *current = table_link(&net->table, f->address.link);
+	const char *wanted = f->config.interface;
+	struct net_link *named = wanted[0] ? table_link_by_name(&net->table, wanted) : NULL;
+	bool port = named && named->port;
+	char ip[NET_IP_STRLEN];
+
+	net_ip_format(ip, &f->address.ip);
+	if (!wanted[0] && f->address.ip.family == AF_INET6 &&
+	    net_ip_is_link_local(&f->address.ip)) {
+		snprintf(ret_text, NET_TEXT_SIZE,
+			 "%s: a link-local address needs the key interface", ip);
+		return -EINVAL;
+	}
+	if (current && current->port)
+		current = NULL;
+	*ret_link = named;
+	if (!wanted[0] || port)
+		*ret_link = find_subnet(net, f, current);
+	if (!*ret_link)
+		*ret_link = current;
+	if (*ret_link)
+		return 0;
+	if (port)
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: %.*s is a port now", ip, FIP_NAME_SIZE - 1,
+			 wanted);
+	else if (wanted[0])
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: there is no interface %.*s", ip,
+			 FIP_NAME_SIZE - 1, wanted);
+	else
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: no active interface is in its subnet", ip);
+	return -ENODEV;
+}
+
+/* Names the link as the configuration does, so that whoever reads a text finds it there. */
+static void name_link(const struct net *net, struct fip *f, const struct net_link *link)
+{
+	const char *wanted = f->config.interface;
+	bool fits =
+		strlen(wanted) < sizeof(f->name) && link == table_link_by_name(&net->table, wanted);
+
+	snprintf(f->name, sizeof(f->name), "%.*s", FIP_NAME_SIZE - 1, fits ? wanted : link->name);
+}
+
+int choose_link(const struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE])
+{
+	struct net_link *link;
+	char ip[NET_IP_STRLEN];
+	int r = find_link(net, f, &link, ret_text);
+
+	if (r < 0)
+		return r;
+	name_link(net, f, link);
+	if (!(link->flags & IFF_UP)) {
+		snprintf(ret_text, NET_TEXT_SIZE, "%s: interface %s is down",
+			 net_ip_format(ip, &f->address.ip), f->name);
+		return -ENETDOWN;
+	}
+	f->address.link = link->index;
+	f->address.prefix = source_prefix(&net->table, f);
+	return 0;
+}
+
+bool choose_ignores(const struct net *net, const struct net_fip_config *config,
+		    const struct net_link *link)
+{
+	struct fip f = {.config = *config,
+			.address = {.ip = net_ip_from(config->family, &config->address)}};
+	char text[NET_TEXT_SIZE];
+
+	return link && net_link_is_quiet(link) &&
+	       (choose_link(net, &f, text) < 0 || f.address.link != link->index);
+}
+
+/* ---- there, or away ---- */
+
 /* What is removed again so soon is removed by the same command, or by one that does nothing else:
  * then it is put back later and later. */
 #define SAME_US	      (100 * USEC_PER_MSEC)
