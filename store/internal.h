@@ -62,9 +62,6 @@ _must_check_ int store_io_put_in_place(const struct store_io *io, int fd, const 
 #define STATE_VERSION	   6U
 #define STATE_BEFORE_SITES 5U /* the oldest that is read, and written while it can say all */
 
-/* How the state begins, see state_code(). Returns the version of the format. */
-uint32_t state_code_promises(struct codec *c, struct durable_state *state);
-
 enum slot_condition {
 	SLOT_DAMAGED, /* a sector is not sound */
 	SLOT_FOREIGN, /* sound, but of a version or with values that this program does not know */
