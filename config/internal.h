@@ -126,8 +126,6 @@ void config_check_timing(const struct config *config, struct config_report *repo
 /* Makes resources depend on those on whose file systems they are. */
 void config_order_mounts(struct config *config, struct config_report *report);
 void config_check_mounts(const struct config *config, struct config_report *report);
-void config_check_waits(const struct config *config, struct config_report *report);
-void config_check_monitors(const struct config *config, struct config_report *report);
 /* With devices, levels and delays; needs groups. */
 void config_check_fencing(const struct config *config, struct config_report *report);
 void config_check_watchdog(const struct config *config, struct config_report *report);
