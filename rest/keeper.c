@@ -1,25 +1,532 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The privileged half: which gateway runs when, and with which settings. */
+/*
+ * The privileged half: which gateway runs when and with which settings, and questions about users.
+ */
+#include "rest/settings.h"
+
+#include "include/proc.h"
 #include "rest/keeper_internal.h"
-
-#include "rest/listen.h"
+#include "rest/login.h"
+#include "util/address.h"
+#include "util/capability.h"
 #include "util/clock.h"
+#include "util/secret.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <gnutls/crypto.h>
+#include <grp.h>
+#include <linux/capability.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/epoll.h>
+#include <sys/prctl.h>
 #include <sys/random.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <sysexits.h>
 #include <systemd/sd-daemon.h>
+
+/* ---- what a new process does before anything else ---- */
+
+static int use_null(void)
+{
+	_cleanup_close_ int fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+
+	if (fd < 0 || dup2(fd, STDIN_FILENO) < 0 || dup2(fd, STDOUT_FILENO) < 0)
+		return -errno;
+	return 0;
+}
+
+/* Priority, input, output and environment. -errno. */
+static int child_begin(int niceness)
+{
+	(void)setpriority(PRIO_PROCESS, 0, niceness);
+	(void)unsetenv("NOTIFY_SOCKET"); /* the keeper reports to the service manager */
+	return use_null();
+}
+
+/* ---- without rights ---- */
+
+/* Tried, not only asked for. */
+static int check_dropped(const struct settings *s)
+{
+	struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
+	struct __user_cap_data_struct has[_LINUX_CAPABILITY_U32S_3] = {0};
+	uid_t uid[3];
+	gid_t gid[3];
+
+	if (setresuid(0, 0, 0) >= 0 || setresgid(0, 0, 0) >= 0 || setgroups(0, NULL) >= 0)
+		return -ENOTRECOVERABLE;
+	if (getresuid(&uid[0], &uid[1], &uid[2]) < 0 || getresgid(&gid[0], &gid[1], &gid[2]) < 0 ||
+	    syscall(SYS_capget, &header, has) < 0)
+		return -errno;
+	for (int i = 0; i < 3; i++)
+		if (uid[i] != s->uid || gid[i] != s->gid)
+			return -ENOTRECOVERABLE;
+	for (int i = 0; i < _LINUX_CAPABILITY_U32S_3; i++)
+		if (has[i].effective || has[i].permitted || has[i].inheritable)
+			return -ENOTRECOVERABLE;
+	return 0;
+}
+
+/* For ever: neither root nor any of its rights comes back. -errno: they may be there still. */
+static int child_drop_rights(pid_t parent, const struct settings *s)
+{
+	const struct rlimit no_core = {0};
+	int r = capability_bound(0);
+
+	if (r < 0)
+		return r;
+	if (setgroups((size_t)s->n_groups, s->groups) < 0 ||
+	    setresgid(s->gid, s->gid, s->gid) < 0 || setresuid(s->uid, s->uid, s->uid) < 0)
+		return -errno;
+	r = capability_drop(0);
+	if (r < 0)
+		return r;
+	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || prctl(PR_SET_DUMPABLE, 0) < 0 ||
+	    setrlimit(RLIMIT_CORE, &no_core) < 0 || chdir("/") < 0)
+		return -errno;
+	(void)umask(077);
+	/* Another user's process does not end with its parent by itself. A gateway without a keeper
+	 * could let nobody in, and would keep the port from the next one. */
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
+		return -errno;
+	return getppid() == parent ? check_dropped(s) : -ESRCH;
+}
+
+/* ---- questions of gateways about users: one process each ---- */
+
+/* Normal: else nobody could log in to an overloaded node, to end the overload. Guessers are held
+ * back by their number and pace (docs/rest.md, Rights). */
+#define LOGIN_NICENESS 0
+/* Of data, since address space is reserved freely by some runtimes. A module that needs more is out
+ * of its mind, and the agent lives on this machine, too. */
+#define MEMORY_MAX (512UL * 1024 * 1024)
+
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+#define MEMORY_IS_SHADOWED 1
+#elif defined(__has_feature)
+#if __has_feature(address_sanitizer)
+#define MEMORY_IS_SHADOWED 1
+#endif
+#endif
+#ifndef MEMORY_IS_SHADOWED
+#define MEMORY_IS_SHADOWED 0
+#endif
+
+static struct login *find_free(struct keeper *k)
+{
+	for (size_t i = 0; i < KEEPER_LOGINS_MAX; i++)
+		if (k->logins[i].pid == 0)
+			return &k->logins[i];
+	return NULL;
+}
+
+static bool logins_free(const struct keeper *k)
+{
+	for (size_t i = 0; i < KEEPER_LOGINS_MAX; i++)
+		if (k->logins[i].pid == 0)
+			return true;
+	return false;
+}
+
+static void keeper_hear_gateway(struct gateway_process *g);
+
+static void listen_to_all(struct keeper *k)
+{
+	for (struct gateway_process *g = k->gateways; g; g = g->next)
+		keeper_hear_gateway(g);
+}
+
+static void reply(const struct gateway_process *g, uint32_t id, uint32_t bits)
+{
+	const struct login_answer answer = {id, bits};
+
+	if (g && send(g->fd, &answer, sizeof answer, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+		log_warning("an answer to gateway %d is lost: %s", (int)g->pid, strerror(errno));
+}
+
+static void release_login(struct login *login)
+{
+	sd_event_source_disable_unref(login->child);
+	sd_event_source_disable_unref(login->deadline);
+	*login = (struct login){0};
+}
+
+/* ---- who guesses ---- */
+
+static void prepare_count(struct login *login, const struct login_question *q)
+{
+	struct keeper *k = login->keeper;
+	struct sockaddr_storage address;
+	char text[sizeof q->source + sizeof q->user + sizeof q->password];
+	uint8_t digest[LOCKOUT_KEY_SIZE] = {0};
+	int n;
+
+	(void)!address_parse(q->source, &address); /* it was checked */
+	login->source = source_of(&address);
+	n = snprintf(text, sizeof text, "%s%c%s", q->user, 0, q->password);
+	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, k->lockout_key, sizeof k->lockout_key, q->user,
+			       strlen(q->user), digest);
+	memcpy(&login->user, digest, sizeof login->user);
+	(void)gnutls_hmac_fast(GNUTLS_MAC_SHA256, k->lockout_key, sizeof k->lockout_key, text,
+			       (size_t)n, digest);
+	memcpy(&login->guess, digest, sizeof login->guess);
+	explicit_bzero(text, sizeof text);
+}
+
+static bool is_locked_out(struct keeper *k, const struct login *login)
+{
+	const struct rest_config *config = k->settings->config;
+
+	k->lockout.failures = config->lockout_failures;
+	k->lockout.time_us = config->lockout_time_us;
+	return lockout_holds(&k->lockout, &login->source, login->user, clock_boot());
+}
+
+static int on_login_ended(sd_event_source *, const siginfo_t *info, void *userdata)
+{
+	struct login *login = userdata;
+	struct keeper *k = login->keeper;
+	uint32_t bits = LOGIN_UNKNOWN;
+
+	if (info->si_code == CLD_EXITED)
+		bits = login_from_status(info->si_status);
+	else if (!login->late)
+		log_warning("the process that checks a login was ended by signal %d (%s)",
+			    info->si_status, strsignal(info->si_status));
+	if (bits == 0)
+		(void)lockout_failed(&k->lockout, &login->source, login->user, login->guess,
+				     clock_boot());
+	reply(login->gateway, login->id, bits);
+	release_login(login);
+	listen_to_all(k);
+	return 0;
+}
+
+static int on_login_late(sd_event_source *, uint64_t, void *userdata)
+{
+	struct login *login = userdata;
+
+	login->late = true;
+	log_warning("PAM (service \"%s\") has not answered for %u s: is a module of it waiting for "
+		    "a server?",
+		    login->keeper->settings->config->pam_service,
+		    (unsigned int)(login->keeper->options->login_us / USEC_PER_SEC));
+	proc_kill_tree(login->pid); /* a script of pam_exec is in a session of its own */
+	return 0;
+}
+
+struct login_fork {
+	const struct keeper *keeper;
+	struct login_question *question;
+};
+
+/* The exit status of this process is the answer. */
+static void run_login(int fd, void *userdata)
+{
+	const struct login_fork *begin = userdata;
+	const struct rlimit memory = {MEMORY_MAX, MEMORY_MAX};
+	uint32_t bits = LOGIN_UNKNOWN;
+	int r = child_begin(LOGIN_NICENESS);
+
+	(void)close(fd);
+	secret_guard_process();
+	if (r >= 0 && !MEMORY_IS_SHADOWED && setrlimit(RLIMIT_DATA, &memory) < 0)
+		r = -errno;
+	if (r >= 0)
+		bits = login_check(begin->keeper->settings->config, begin->question);
+	else
+		log_err("cannot check a login: %s", strerror(-r));
+	explicit_bzero(begin->question, sizeof *begin->question);
+	_exit(login_to_status(bits));
+}
+
+static int keeper_arm(struct keeper *k, sd_event_source **source, uint64_t us,
+		      sd_event_time_handler_t handler, void *userdata);
+
+static int start(struct login *login, struct login_question *question)
+{
+	struct keeper *k = login->keeper;
+	struct login_fork begin = {k, question};
+	int fd, r;
+	pid_t pid = proc_fork(&(struct proc_child){.name = "rest-login",
+						   .run = run_login,
+						   .userdata = &begin,
+						   .plain = true,
+						   .ends_with_us = true},
+			      &fd);
+
+	if (pid < 0)
+		return pid;
+	(void)close(fd);
+	login->pid = pid;
+	r = sd_event_add_child(k->event, &login->child, pid, WEXITED, on_login_ended, login);
+	if (r >= 0)
+		r = keeper_arm(k, &login->deadline, k->options->login_us, on_login_late, login);
+	if (r < 0) {
+		proc_kill_tree(login->pid);
+		(void)waitpid(pid, NULL, 0);
+	}
+	return r;
+}
+
+/* The gateway is exposed: it may have become somebody else's. */
+static bool is_valid(const struct login_question *q)
+{
+	return q->id != 0 && memchr(q->user, '\0', sizeof q->user) && *q->user &&
+	       memchr(q->password, '\0', sizeof q->password) &&
+	       memchr(q->source, '\0', sizeof q->source) &&
+	       address_parse(q->source, &(struct sockaddr_storage){0}) >= 0;
+}
+
+void login_ask(struct gateway_process *g, struct login_question *question)
+{
+	struct keeper *k = g->keeper;
+	struct login *login = find_free(k);
+	unsigned int suppressed;
+	int r;
+
+	if (!is_valid(question) || !login) {
+		if (log_ratelimit(&k->malformed, clock_boot().us, &suppressed))
+			log_warning("gateway %d sent an invalid request, which is ignored",
+				    (int)g->pid);
+		return;
+	}
+	*login = (struct login){.keeper = k, .gateway = g, .id = question->id};
+	prepare_count(login, question);
+	if (is_locked_out(k, login)) { /* the answer is that of a wrong password */
+		reply(g, login->id, 0);
+		release_login(login);
+		return;
+	}
+	r = start(login, question);
+	if (r < 0) {
+		log_err("cannot check a login: %s", strerror(-r));
+		reply(g, login->id, LOGIN_UNKNOWN);
+		release_login(login);
+	}
+	listen_to_all(k);
+}
+
+void logins_forget(struct keeper *k, const struct gateway_process *g)
+{
+	for (size_t i = 0; i < KEEPER_LOGINS_MAX; i++)
+		if (k->logins[i].gateway == g)
+			k->logins[i].gateway = NULL;
+}
+
+static void logins_kill(struct keeper *k)
+{
+	for (size_t i = 0; i < KEEPER_LOGINS_MAX; i++) {
+		struct login *login = &k->logins[i];
+
+		if (login->pid == 0)
+			continue;
+		proc_kill_tree(login->pid);
+		sd_event_source_disable_unref(TAKE_PTR(login->child));
+		(void)waitpid(login->pid, NULL, 0);
+		release_login(login);
+	}
+}
+
+/* ---- processes of the unprivileged half ---- */
+
+#define GATEWAY_NICENESS 5   /* never before a heartbeat */
+#define FILES_BESIDE	 128 /* beside one a client: those of the agent's socket, and a few more */
+
+/* ---- in the child ---- */
+
+static int limit_files(uint32_t connections)
+{
+	const struct rlimit files = {connections + FILES_BESIDE, connections + FILES_BESIDE};
+
+	return setrlimit(RLIMIT_NOFILE, &files) < 0 ? -errno : 0;
+}
+
+struct gateway_fork {
+	const struct keeper *keeper;
+	const struct settings *settings;
+	pid_t parent;
+};
+
+static void run_gateway(int fd, void *userdata)
+{
+	const struct gateway_fork *begin = userdata;
+	const struct settings *s = begin->settings;
+	struct gateway_start start = {.config = s->config,
+				      .keeper_fd = fd,
+				      .certificate = s->certificate.certificate,
+				      .key = s->certificate.key,
+				      .seal_key = s->seal_key};
+	int r = child_begin(GATEWAY_NICENESS);
+
+	memcpy(start.listen_fd, s->listen_fd, sizeof start.listen_fd);
+	(void)signal(SIGPIPE, SIG_IGN);
+	if (r >= 0 && fcntl(fd, F_SETFL, O_NONBLOCK) < 0)
+		r = -errno;
+	if (r >= 0)
+		r = limit_files(s->config->connections);
+	if (r >= 0)
+		r = child_drop_rights(begin->parent, s);
+	if (r < 0) {
+		log_err("the gateway cannot give up its rights: %s", strerror(-r));
+		_exit(EXIT_FAILURE);
+	}
+	_exit(begin->keeper->options->gateway(&start));
+}
+
+/* ---- what it says ---- */
+
+static void keeper_gateway_ready(struct gateway_process *g);
+
+static int on_message(sd_event_source *source, int fd, uint32_t, void *userdata)
+{
+	struct gateway_process *g = userdata;
+	struct login_question message;
+	ssize_t n = recv(fd, &message, sizeof message, MSG_DONTWAIT | MSG_TRUNC);
+
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return 0;
+	if (n <= 0) { /* it is ending */
+		g->questions = sd_event_source_disable_unref(source);
+		return 0;
+	}
+	if (n == sizeof(struct login_answer) && message.id == 0) {
+		if (g->state == GATEWAY_STARTING) /* else it was told to end meanwhile */
+			keeper_gateway_ready(g);
+		return 0;
+	}
+	if (n != sizeof message)
+		message.id = 0; /* which is no question */
+	login_ask(g, &message);
+	explicit_bzero(&message, sizeof message);
+	return 0;
+}
+
+/* What the gateway asks is read while a login process is free; what it tells, always. */
+static void keeper_hear_gateway(struct gateway_process *g)
+{
+	bool on = g->state == GATEWAY_STARTING || logins_free(g->keeper);
+
+	if (g->questions)
+		(void)sd_event_source_set_enabled(g->questions, on ? SD_EVENT_ON : SD_EVENT_OFF);
+}
+
+/* ---- its life ---- */
+
+static void gateway_free(struct gateway_process *g)
+{
+	struct gateway_process **link = &g->keeper->gateways;
+
+	while (*link && *link != g)
+		link = &(*link)->next;
+	if (*link)
+		*link = g->next;
+	logins_forget(g->keeper, g);
+	sd_event_source_disable_unref(g->questions);
+	sd_event_source_disable_unref(g->child);
+	sd_event_source_disable_unref(g->deadline);
+	if (g->fd >= 0)
+		(void)close(g->fd);
+	free(g);
+}
+
+static void keeper_gateway_gone(struct keeper *k, const struct gateway_process *was, int code);
+
+static int on_gateway_ended(sd_event_source *, const siginfo_t *info, void *userdata)
+{
+	struct gateway_process *g = userdata;
+	struct keeper *k = g->keeper;
+	const struct gateway_process was = *g;
+	bool exited = info->si_code == CLD_EXITED;
+
+	gateway_free(g);
+	keeper_gateway_gone(k, &was, exited ? info->si_status : 128 + info->si_status);
+	return 0;
+}
+
+static int on_late(sd_event_source *, uint64_t, void *userdata)
+{
+	const struct gateway_process *g = userdata;
+
+	log_warning("gateway %d %s in time: it is killed", (int)g->pid,
+		    g->state == GATEWAY_STARTING ? "was not ready" : "did not end");
+	(void)kill(g->pid, SIGKILL);
+	return 0;
+}
+
+/* in good order, else by force after drain_us */
+static void keeper_end_gateway(struct gateway_process *g)
+{
+	if (g->state == GATEWAY_ENDING)
+		return;
+	g->state = GATEWAY_ENDING;
+	(void)kill(g->pid, SIGTERM);
+	if (keeper_arm(g->keeper, &g->deadline, g->keeper->options->drain_us, on_late, g) < 0)
+		(void)kill(g->pid, SIGKILL);
+}
+
+static int watch(struct gateway_process *g)
+{
+	struct keeper *k = g->keeper;
+	int r = sd_event_add_io(k->event, &g->questions, g->fd, EPOLLIN, on_message, g);
+
+	if (r >= 0)
+		r = sd_event_add_child(k->event, &g->child, g->pid, WEXITED, on_gateway_ended, g);
+	if (r >= 0)
+		r = keeper_arm(k, &g->deadline, k->options->ready_us, on_late, g);
+	return r;
+}
+
+static int keeper_start_gateway(struct keeper *k, const struct settings *settings)
+{
+	struct gateway_process *g = calloc(1, sizeof *g);
+	struct gateway_fork begin = {k, settings, getpid()};
+	struct proc_child child = {.name = "rest-gateway",
+				   .run = run_gateway,
+				   .userdata = &begin,
+				   .plain = true,
+				   .ends_with_us = true};
+	int r;
+
+	if (!g)
+		return -ENOMEM;
+	*g = (struct gateway_process){.keeper = k, .next = k->gateways, .fd = -1};
+	g->successor = settings == k->successor;
+	g->started = clock_boot();
+	k->gateways = g;
+	for (size_t i = 0; i < REST_PORTS; i++)
+		child.keep[i] = settings->listen_fd[i];
+	r = g->pid = proc_fork(&child, &g->fd);
+	if (r >= 0)
+		r = watch(g);
+	if (r >= 0)
+		return 0;
+	if (g->pid > 0) {
+		(void)kill(g->pid, SIGKILL);
+		sd_event_source_disable_unref(TAKE_PTR(g->child));
+		(void)waitpid(g->pid, NULL, 0);
+	}
+	gateway_free(g);
+	return r;
+}
+
+/* ---- which gateway runs when ---- */
 
 static void reload(struct keeper *k);
 static void start_again(struct keeper *k);
 
 #define DAY_US (24 * 3600 * USEC_PER_SEC)
 
-int keeper_arm(struct keeper *k, sd_event_source **source, uint64_t us,
-	       sd_event_time_handler_t handler, void *userdata)
+/* A timer that goes off once; it takes the place of *source. */
+static int keeper_arm(struct keeper *k, sd_event_source **source, uint64_t us,
+		      sd_event_time_handler_t handler, void *userdata)
 {
 	*source = sd_event_source_disable_unref(*source);
 	return sd_event_add_time_relative(k->event, source, CLOCK_BOOTTIME, us, USEC_PER_MSEC,
@@ -82,7 +589,8 @@ static void take_over(struct keeper *k, struct gateway_process *successor)
 	successor->successor = false;
 }
 
-void keeper_gateway_ready(struct gateway_process *g)
+/* What the keeper decides. `code`: of its end; 128 and the signal. */
+static void keeper_gateway_ready(struct gateway_process *g)
 {
 	struct keeper *k = g->keeper;
 	char name[LISTEN_NAME_SIZE];
@@ -146,7 +654,7 @@ static void tell_death(const struct gateway_process *was, int code)
 		log_err("gateway %d has ended with status %d%s", (int)was->pid, code, when);
 }
 
-void keeper_gateway_gone(struct keeper *k, const struct gateway_process *was, int code)
+static void keeper_gateway_gone(struct keeper *k, const struct gateway_process *was, int code)
 {
 	if (was->state != GATEWAY_ENDING)
 		tell_death(was, code);

@@ -3,7 +3,7 @@
 #define HF_REST_KEEPER_INTERNAL_H
 
 /*
- * Shared by keeper*.c and their test.
+ * Shared by keeper.c and its test.
  *
  *	fork ──> STARTING ──ready──> SERVING ──successor is ready, stop──> ENDING ──> gone
  *	            └──── stop ─────────────────────────────────────────────^
@@ -11,9 +11,9 @@
  * Whoever goes without having been told to has died, and is followed by another one after a pause.
  */
 
-#include "rest/child.h"
 #include "rest/keeper.h"
 #include "rest/known.h"
+#include "rest/settings.h"
 #include "util/log.h"
 #include "util/time.h"
 
@@ -38,8 +38,6 @@ enum gateway_state { GATEWAY_STARTING, GATEWAY_SERVING, GATEWAY_ENDING };
 struct gateway_process {
 	struct keeper *keeper;
 	struct gateway_process *next;
-#define KEEPER_SIGNALS 3 /* TERM, INT, HUP */
-
 	enum gateway_state state;
 	bool successor; /* made of keeper->successor, the settings of a reload */
 	pid_t pid;
@@ -82,28 +80,8 @@ struct keeper {
 };
 
 int keeper_run_with(const struct keeper_options *options);
-/* A timer that goes off once; it takes the place of *source. */
-_must_check_ int keeper_arm(struct keeper *k, sd_event_source **source, uint64_t us,
-			    sd_event_time_handler_t handler, void *userdata);
-
-/* ---- keeper_gateway.c: processes ---- */
-
-/* What the keeper decides. `code`: of its end; 128 and the signal. */
-void keeper_gateway_ready(struct gateway_process *g);
-void keeper_gateway_gone(struct keeper *k, const struct gateway_process *was, int code);
-
-_must_check_ int keeper_start_gateway(struct keeper *k, const struct settings *settings);
-void keeper_end_gateway(
-	struct gateway_process *g); /* in good order, else by force after drain_us */
-/* What the gateway asks is read while a login process is free; what it tells, always. */
-void keeper_hear_gateway(struct gateway_process *g);
-
-/* ---- keeper_login.c: questions ---- */
-
-bool logins_free(const struct keeper *k);
 /* The caller wipes the question, the process that it is for its own copy. */
 void login_ask(struct gateway_process *g, struct login_question *question);
 void logins_forget(struct keeper *k, const struct gateway_process *g); /* it has gone */
-void logins_kill(struct keeper *k);
 
 #endif

@@ -30,4 +30,8 @@ _must_check_ int settings_check(struct rest_config *config);
 /* 0 for what is no error. */
 int settings_exit_code(int r);
 
+/* "10.0.0.1:29009" or "[::]:29009". Returns `buf`. */
+#define LISTEN_NAME_SIZE 64
+char *listen_name(const struct rest_config *config, uint32_t port, char buf[LISTEN_NAME_SIZE]);
+
 #endif
