@@ -25,13 +25,6 @@ struct fence_order {
 /* Reads --wait, --timeout and --server, and does it. `more`: other parameters, taken over. */
 _must_check_ enum cli_exit change_run(struct cli *cli, const struct cli_args *args, json_t *more);
 
-/* ---- confirm.c ---- */
-
-/*
- * Says what will stop on the server that is named (none: on all of them) and where groups go, and
- * asks, unless --yes was given. CLI_OK: go on. Does not ask where nothing that runs is touched.
- */
-_must_check_ enum cli_exit confirm_change(struct cli *cli, const struct cli_args *args);
 /* Asks `question`, as in "Stop node n1"; `option` is what answers it without a terminal. */
 _must_check_ enum cli_exit confirm_ask(struct cli *cli, const char *option, const char *question);
 /* Says where the groups of a server go (NULL: that all groups stop). Returns how many there are.

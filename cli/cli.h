@@ -95,7 +95,7 @@ enum cli_exit cli_usage(struct cli *cli, const char *format, ...)
 /* Prints {"schema": 1, ...members of `object`}; takes over `object`. */
 enum cli_exit cli_print_json(struct cli *cli, json_t *object);
 
-/* ---- watch.c ---- */
+/* ---- the option --watch, in status.c ---- */
 
 /* Asks once and prints to cli->out. */
 typedef enum cli_exit (*watch_picture)(struct cli *cli, const struct cli_args *args,

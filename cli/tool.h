@@ -23,8 +23,6 @@ enum cli_exit tool_run(struct cli *cli, char *const argv[]);
 _must_check_ enum cli_exit tool_ask(struct cli *cli, char *const argv[], const json_t *input,
 				    json_t **ret);
 
-/* Prints what this node has measured, if detection_time could be much shorter (advice.c). */
-void advise_detection(const struct cli *cli);
 void advice_print(FILE *out, const json_t *status);
 
 cli_function cli_setup, cli_node_remove;
