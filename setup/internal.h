@@ -104,7 +104,7 @@ _must_check_ int bmc_test(struct bmc *bmc, char why[SETUP_WHY]);
 json_t *bmc_print(const struct bmc *bmc);
 _must_check_ int bmc_parse(const json_t *json, struct bmc *ret);
 
-/* ---- vacant.c: floating IPs ---- */
+/* ---- network.c: floating IPs ---- */
 
 /* One in the same network that nobody has, with its prefix. -ENOENT. */
 _must_check_ int vacant_find(const struct own_address *own, char ret[SETUP_ANSWER_SIZE]);
@@ -150,17 +150,12 @@ int tunnel_main(void);
 _must_check_ int tunnel_open(int tcp, const struct sockaddr_storage *to,
 			     const uint8_t key[CHANNEL_SECRET_BYTES], pid_t *ret_pid);
 
-/* ---- lobby.c: where other machines come in ---- */
+/* ---- door.c: where other machines come in, and how they are spoken to ---- */
 
 struct visitor {
 	struct ctl_client *client;
 	char there[INET6_ADDRSTRLEN], here[INET6_ADDRSTRLEN];
 };
-/* The first who has the key. -ETIMEDOUT: nobody came; -errno: and why. */
-_must_check_ int lobby_wait(uint16_t port, const uint8_t key[CHANNEL_SECRET_BYTES],
-			    struct visitor *ret, char why[SETUP_WHY]);
-
-/* ---- door.c: how it is invited, and spoken to ---- */
 
 /* Prints the command for `who`, and waits. */
 _must_check_ int door_invite(const char *who, const char *address, uint16_t port,
