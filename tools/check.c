@@ -1,17 +1,22 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast config check`: everything there is to say about a configuration file. */
+/* holdfast config check, diff and apply --offline. */
+#include "tools/tools.h"
+
+#include "include/config.h"
 #include "include/config_key.h"
 #include "include/deciders.h"
 #include "include/fence.h"
 #include "include/resource.h"
-#include "tools/tools.h"
 #include "util/file.h"
+#include "util/log.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>
 #include <string.h>
 #include <sysexits.h>
+
+/* ---- check: everything there is to say about a file ---- */
 
 static json_t *span_to_json(const struct config_span *span)
 {
@@ -159,4 +164,117 @@ int check_main(int argc, char **argv)
 	if (loaded < 0 && loaded != -EINVAL && loaded != -ENOMEM)
 		return EX_NOINPUT;
 	return loaded < 0 ? CHECK_EXIT_ERRORS : EX_OK;
+}
+
+/* ---- apply --offline: checked, and put in its place ---- */
+
+static bool agent_answers(const struct config *config)
+{
+	struct ctl_client *client = NULL;
+	int r = ctl_client_connect(config->socket_path, &client);
+
+	(void)ctl_client_free(client);
+	return r >= 0;
+}
+
+/* With what agents have written into the former file. NULL: no memory. */
+static char *keep_managed(const char *path, const char *text)
+{
+	_cleanup_free_ char *former = NULL;
+	size_t n = 0;
+
+	if (file_load(path, CONFIG_FILE_MAX, &former, &n, &(mode_t){0}) < 0)
+		return strdup(text); /* there is none */
+	return config_join(text, former);
+}
+
+static int put_in_place(const char *path, const char *text)
+{
+	int r = file_replace(path, text, strlen(text));
+
+	if (r < 0) {
+		log_err("cannot write %s: %s", path, strerror(-r));
+		return r == -EACCES || r == -EPERM ? EX_NOPERM
+		       : r == -ENOENT		   ? EX_NOINPUT
+						   : EXIT_FAILURE;
+	}
+	log_notice("%s is replaced, the former one is %s.previous", path, path);
+	return EX_OK;
+}
+
+int install_main(int argc, char **argv)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = NULL, *whole = NULL;
+	const char *path = argc > 2 ? argv[2] : CONFIG_PATH;
+	struct config *config = NULL;
+	int r, code = EX_TEMPFAIL;
+
+	if (argc < 2 || argc > 3 || !report)
+		return EX_USAGE;
+	r = config_load_keep(argv[1], &config, report, &text);
+	config_report_write(report, argv[1], stderr);
+	if (r < 0)
+		return r == -EINVAL ? CHECK_EXIT_ERRORS : EX_NOINPUT;
+	if (agent_answers(config))
+		log_err("holdfastd runs on this node: apply it without --offline");
+	else
+		whole = keep_managed(path, text);
+	if (whole)
+		code = put_in_place(path, whole);
+	(void)config_free(config);
+	return code;
+}
+
+/* ---- diff: two texts as JSON on standard input, lines as JSON on standard output ---- */
+
+static int load(const json_t *input, const char *which, struct config **ret)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	const char *text = json_string_value(json_object_get(input, which));
+	int r = text && report ? config_load_text(which, text, ret, report) : -EINVAL;
+
+	if (r < 0 && report)
+		config_report_write(report, which, stderr);
+	return r;
+}
+
+static json_t *to_array(char *text)
+{
+	json_t *list = json_array();
+	char *save = NULL;
+
+	for (char *s = strtok_r(text, "\n", &save); s; s = strtok_r(NULL, "\n", &save))
+		(void)json_array_append_new(list, json_string(s));
+	return list;
+}
+
+static int print_differences(const struct config *from, const struct config *to)
+{
+	_cleanup_free_ char *text = config_differences(from, to);
+	json_t *answer;
+	int r;
+
+	if (!text)
+		return EX_OSERR;
+	answer = json_pack("{s:o}", "differences", to_array(text));
+	r = json_dumpf(answer, stdout, JSON_ENSURE_ASCII);
+	json_decref(answer);
+	return r < 0 || fflush(stdout) != 0 ? EX_IOERR : EX_OK;
+}
+
+int diff_main(int argc, char **)
+{
+	struct config *from = NULL, *to = NULL;
+	json_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL;
+	int code = EX_CONFIG;
+
+	if (!input)
+		return EX_USAGE;
+	if (load(input, "from", &from) >= 0 && load(input, "to", &to) >= 0)
+		code = print_differences(from, to);
+	(void)config_free(from);
+	(void)config_free(to);
+	json_decref(input);
+	return code;
 }
