@@ -1,13 +1,125 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* holdfast-ocf: for holdfastd (include/ocf_roles.h), for agents by the names of Pacemaker's tools,
  * and for people. */
-#include "include/ctl.h"
 #include "ocf/ocf.h"
+
+#include "include/ctl.h"
 #include "util/file.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>
+
+/* ---- holdfast-ocf(8): the commands for people ---- */
+
+#define USAGE                                                                                  \
+	"Usage: holdfast-ocf [--socket PATH] COMMAND\n"                                        \
+	"  show RESOURCE                        show the values that its agent keeps\n"        \
+	"  promote RESOURCE --accept-data-loss  allow its promotion on this node, though its " \
+	"data may be old\n"                                                                    \
+	"  unban RESOURCE                       let it run on this node again\n"
+
+static int show(struct ocf *o)
+{
+	int r = cluster_gather(o);
+	_cleanup_free_ char *text = NULL;
+	_cleanup_json_ json_t *sorted = NULL;
+	const char *key;
+	json_t *entry;
+
+	if (r < 0 && r != -ESTALE)
+		return r;
+	text = values_print(json_object_get(o->values, "values"));
+	sorted = text ? json_loads(text, 0, NULL) : NULL;
+	json_object_foreach (sorted, key, entry)
+		if (json_is_string(json_array_get(entry, 2)))
+			(void)printf("%s = %s\n", key, json_string_value(json_array_get(entry, 2)));
+	return r;
+}
+
+/* Rule G78. */
+static int note_word(struct ocf *o, const void *)
+{
+	json_int_t epoch = scene_epoch(SCENE(o));
+	char text[24];
+
+	if (*scene_promoted(SCENE(o)))
+		return ocf_fail(o, -EBUSY, "it is promoted on %s. Stop its group first",
+				scene_promoted(SCENE(o)));
+	(void)snprintf(text, sizeof text, "%" JSON_INTEGER_FORMAT, epoch);
+	values_set(o->values, FOREVER(o->self, VALUE_WORD), text, epoch);
+	return 0;
+}
+
+static int promote(struct ocf *o)
+{
+	int r = cluster_overrule(o, note_word, NULL);
+
+	if (r >= 0)
+		(void)printf("resource %s may be promoted on %s now. If its group has failed "
+			     "meanwhile: holdfast group start %s\n",
+			     o->resource, o->self, field_string(scene_group(SCENE(o)), "name"));
+	return r;
+}
+
+static int unban(struct ocf *o)
+{
+	return cluster_agree(o, change_one,
+			     &(struct setting){{LIFETIME_FOREVER, o->self, VALUE_BANNED}, NULL});
+}
+
+static int run(struct ocf *o, int (*command)(struct ocf *o))
+{
+	_cleanup_free_ char *self = NULL;
+
+	if (geteuid() != 0)
+		return ocf_fail(o, -EPERM, "only root can do this");
+	cluster_look(o);
+	if (!o->status)
+		return ocf_fail(o, -EIO, "holdfastd does not answer at %s", o->socket);
+	if (!field_is(field_find(o->status, "resources", o->resource), "type", "ocf"))
+		return ocf_fail(o, -ENOENT, "there is no such resource of type ocf");
+	o->self = self = strdup(field_string(o->status, "self"));
+	if (!self)
+		return ocf_fail(o, -ENOMEM, "no memory");
+	if (command != show && !names_have(field_array(scene_group(SCENE(o)), "servers"), self))
+		return ocf_fail(o, -EINVAL, "its group does not run on %s", self);
+	o->promotable = true;
+	return command(o);
+}
+
+static int person_main(struct ocf *o, int argc, char **argv)
+{
+	int (*command)(struct ocf * o) = NULL;
+
+	if (argc == 2 && strcmp(argv[1], "--help") == 0)
+		return fputs(USAGE, stdout) < 0;
+	if (argc > 2 && strcmp(argv[1], "--socket") == 0) {
+		o->socket = argv[2];
+		argc -= 2;
+		argv += 2;
+	}
+	if (argc == 3)
+		command = strcmp(argv[1], "show") == 0	  ? show
+			  : strcmp(argv[1], "unban") == 0 ? unban
+							  : NULL;
+	if (argc == 4 && strcmp(argv[1], "promote") == 0 &&
+	    strcmp(argv[3], "--accept-data-loss") == 0)
+		command = promote;
+	if (!command) {
+		(void)fputs(USAGE, stderr);
+		return EX_USAGE;
+	}
+	o->resource = argv[2];
+	o->state_directory = NULL;
+	if (run(o, command) >= 0)
+		return EXIT_SUCCESS;
+	(void)fprintf(stderr, "holdfast-ocf: resource %s: %s\n", o->resource, o->why);
+	return EXIT_FAILURE;
+}
+
+/* ---- the program ---- */
 
 static json_t *words_of(const char *text)
 {
@@ -39,7 +151,7 @@ static int keep(struct ocf *o)
 	return !all || file_write_all(STDOUT_FILENO, all, strlen(all)) < 0;
 }
 
-static int run(struct ocf *o, int argc, char **argv)
+static int dispatch(struct ocf *o, int argc, char **argv)
 {
 	const char *slash = strrchr(argv[0], '/'), *name = slash ? slash + 1 : argv[0];
 	bool keeps = o->resource && o->state_directory && o->run_directory;
@@ -69,7 +181,7 @@ int main(int argc, char **argv)
 			.self = getenv(OCF_ENV_NODE),
 			.promotable = promotable && strcmp(promotable, "true") == 0,
 			.nodes = words_of(getenv(OCF_ENV_NODES))};
-	int code = argc > 0 ? run(&o, argc, argv) : EX_USAGE;
+	int code = argc > 0 ? dispatch(&o, argc, argv) : EX_USAGE;
 
 	json_decref(o.status);
 	json_decref(o.values);

@@ -56,30 +56,9 @@ change_fn change_one, change_merge; /* by a struct setting; by other values */
 void memory_load(struct ocf *o);
 _must_check_ int memory_save(struct ocf *o);
 
-/* ---- agent.c ---- */
-
-/* What Pacemaker tells an agent of its clone, and where the tools are. -errno. */
-_must_check_ int agent_prepare(struct ocf *o);
-/* Its exit status; 1 if it had none. */
-int agent_run(struct ocf *o, const char *action);
-/* What is done, and where. */
-struct operation {
-	const char *action, *node;
-};
-/* `type`: "pre", "post", or NULL for the variables of the operation itself. What the agent answers
- * changes nothing, as in Pacemaker. */
-void agent_notify(struct ocf *o, const char *type, const struct operation *operation);
-/* Tells it what has happened on other nodes since it was told last. True: something has. */
-bool agent_catch_up(struct ocf *o);
-/* Rule G79: notes whom its instance follows, "" for nobody. -errno. */
-int agent_follows(struct ocf *o, const char *node);
-/* It knows how things are now. */
-void agent_is_told(struct ocf *o);
-
 /* ---- each returns the exit status ---- */
 int steps_main(struct ocf *o, const char *step);
 /* -1: there is no tool of this name. */
 int tools_main(struct ocf *o, const char *name, int argc, char **argv);
-int person_main(struct ocf *o, int argc, char **argv);
 
 #endif
