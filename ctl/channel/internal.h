@@ -44,7 +44,7 @@
 #define CHANNEL_IDLE_US	     (12 * 3600 * USEC_PER_SEC)
 #define CHANNEL_RETRY_US     (2 * USEC_PER_SEC) /* until an address is tried again to listen on */
 
-/* ---- queue.c ---- */
+/* ---- end.c: queues ---- */
 
 struct queue {
 	char *data; /* CHANNEL_QUEUE_BYTES */
@@ -110,7 +110,7 @@ void channel_key_derive(const struct channel_secret *secret, const char *client,
 void channel_identity(const struct channel_secret *secret, const char *client, const char *server,
 		      char ret[CHANNEL_IDENTITY_SIZE]);
 
-/* ---- slots.c: who may have one more connection; pure ---- */
+/* ---- listen.c: who may have one more connection; pure ---- */
 
 _must_check_ bool slots_inbound(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self,
 				uint8_t node);
@@ -164,7 +164,7 @@ struct carrier {
 	const char *name;	  /* of this node, or cluster: what others call it */
 	struct shared *shared;
 	void (*gone)(struct carrier *carrier, const struct place *place);
-	/* The children of this channel are nobody (door.c), and may speak to the agent with this
+	/* The children of this channel are nobody (carrier.c), and may speak to the agent with this
 	 * origin; NULL: they keep the user of their parent. */
 	bool (*vouches)(enum relay_kind kind, const char *origin);
 	struct child child[CHANNEL_PLACES];
@@ -264,12 +264,8 @@ void relay_carry(struct relay *relay);
 void relay_refuse(struct relay *relay, const char *word, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 
-/* ---- door.c: processes that every host can reach ---- */
+/* ---- carrier.c: processes that every host can reach ---- */
 
-/* `ret_theirs` is for the child. -errno */
-_must_check_ int door_open(struct child *child, int *ret_theirs);
-void door_close(struct child *child);
-_must_check_ bool door_become_nobody(void);
 /* In the child: a connection with the agent, for relay->origin, whose first answer is that of
  * Lower. -errno. */
 _must_check_ int door_ask(const struct relay *relay);

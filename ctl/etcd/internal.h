@@ -8,29 +8,6 @@
 
 #include <sys/types.h>
 
-/* ---- lookup.c ---- */
-
-#define LOOKUP_SIZE 192
-
-struct lookup {
-	struct name {
-		char host[ETCD_URL_SIZE];    /* "": it is named by its address */
-		char addresses[LOOKUP_SIZE]; /* the last good ones; "": none yet */
-	} name[ETCD_MEMBERS_MAX];
-	pid_t pid; /* of the child that looks; 0: none */
-	int fd;
-	ha_time until, next;
-};
-
-/* The addresses of a member, with commas; "": never found. Waits only while there are none yet,
- * `wait_us` at most. */
-const char *lookup_find(struct lookup *names, size_t member, uint64_t wait_us);
-/* Somebody did not answer: perhaps he has another address now. */
-void lookup_doubt(struct lookup *names);
-void lookup_end(struct lookup *names);
-/* Takes over the addresses that `former` knows of the same hosts. */
-void lookup_keep(struct lookup *names, const struct lookup *former);
-
 /* ---- client.c ---- */
 
 struct etcd_client;
