@@ -29,20 +29,14 @@ static const struct {
 
 int failure_set(struct failure *f, enum failure_kind kind, const char *format, ...)
 {
+	char text[sizeof f->detail];
 	va_list args;
-	char *s;
 
 	*f = (struct failure){.kind = kind};
 	va_start(args, format);
-	(void)vsnprintf(f->detail, sizeof f->detail, format, args);
+	(void)vsnprintf(text, sizeof text, format, args);
 	va_end(args);
-	for (s = f->detail; *s;) {
-		size_t n = utf8_printable(s, strlen(s));
-
-		if (n == 0)
-			*s = '?';
-		s += n ? n : 1;
-	}
+	(void)utf8_clean(f->detail, sizeof f->detail, text, strlen(text));
 	return -EINVAL;
 }
 

@@ -76,6 +76,9 @@ void http_close(struct gateway *g); /* only without connections */
 /* A reply; takes over what it is made of. NULL: no memory. `type`: of its content. */
 struct MHD_Response *http_text(char *text, size_t n, const char *type);
 struct MHD_Response *http_json(json_t *json, const char *type);
+/* Server-sent events, read piece by piece. `done` frees `cls`, also if there is no memory: NULL. */
+struct MHD_Response *http_events(MHD_ContentReaderCallback read, void *cls,
+				 MHD_ContentReaderFreeCallback done);
 /* Time in which nothing moves, REPLY_STALL_S at most, is counted from now. */
 void http_restart_timer(struct MHD_Connection *http);
 

@@ -116,9 +116,7 @@ void identify_as(struct request *r, const char *login, const char *user)
 
 static const char *header_of(const struct request *r)
 {
-	return r->proof ? r->proof
-			: MHD_lookup_connection_value(r->http, MHD_HEADER_KIND,
-						      MHD_HTTP_HEADER_AUTHORIZATION);
+	return r->proof ? r->proof : request_header(r, MHD_HTTP_HEADER_AUTHORIZATION);
 }
 
 char *identify_user(const struct request *r, char user[IDENTIFY_USER_SIZE])

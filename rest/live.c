@@ -345,8 +345,7 @@ static struct MHD_Response *follow(struct request *r)
 
 struct MHD_Response *live_begin(struct request *r)
 {
-	const char *accept =
-		MHD_lookup_connection_value(r->http, MHD_HEADER_KIND, MHD_HTTP_HEADER_ACCEPT);
+	const char *accept = request_header(r, MHD_HTTP_HEADER_ACCEPT);
 	json_t *status;
 
 	if (accept && strstr(accept, "text/event-stream"))

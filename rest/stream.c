@@ -237,9 +237,8 @@ static void take_query(struct request *r, const char *last, json_t *parameters)
 
 struct MHD_Response *stream_begin(struct request *r)
 {
-	const char *accept =
-		MHD_lookup_connection_value(r->http, MHD_HEADER_KIND, MHD_HTTP_HEADER_ACCEPT);
-	const char *last = MHD_lookup_connection_value(r->http, MHD_HEADER_KIND, "Last-Event-ID");
+	const char *accept = request_header(r, MHD_HTTP_HEADER_ACCEPT);
+	const char *last = request_header(r, "Last-Event-ID");
 	enum endpoint endpoint = r->route.endpoint;
 	bool events = endpoint == ENDPOINT_EVENTS;
 	bool follows = events && accept && strstr(accept, "text/event-stream");
