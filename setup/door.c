@@ -228,8 +228,8 @@ void door_turn_away(struct ctl_client *client, const char *why)
 	json_decref(reply);
 }
 
-int door_check(const struct machine *machine, const struct machine *self, const char *version,
-	       char why[SETUP_WHY])
+static int check_machine(const struct machine *machine, const struct machine *self,
+			 const char *version, char why[SETUP_WHY])
 {
 	if (machine_has(self, machine->there))
 		return say_why(why, SETUP_WHY, -EINVAL,
@@ -246,4 +246,22 @@ int door_check(const struct machine *machine, const struct machine *self, const 
 			       "reach each other without address translation (NAT)",
 			       machine->name, machine->there);
 	return 0;
+}
+
+int door_describe(const struct visitor *visitor, json_t *about, const struct machine *self,
+		  struct machine *ret, char why[SETUP_WHY])
+{
+	json_auto_t *reply = NULL;
+	int r = door_call(visitor->client, SETUP_INTERFACE "Describe", about, &reply);
+
+	if (r < 0)
+		return door_failed(visitor->client, visitor->there, r, why);
+	if (machine_parse(json_object_get(reply, "machine"), ret) < 0)
+		return say_why(why, SETUP_WHY, -EBADMSG, "%s: it has another version of Holdfast",
+			       visitor->there);
+	memcpy(ret->there, visitor->there, sizeof ret->there);
+	memcpy(ret->here, visitor->here, sizeof ret->here);
+	ret->ahead_us = us_between((int64_t)clock_wall_us(),
+				   json_integer_value(json_object_get(reply, "now_us")));
+	return check_machine(ret, self, json_string_value(json_object_get(reply, "version")), why);
 }

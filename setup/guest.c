@@ -48,7 +48,7 @@ static json_t *describe(struct guest *guest, const json_t *parameters)
 			 (json_int_t)clock_wall_us(), "machine", machine_print(&guest->self));
 }
 
-static json_t *probe(struct guest *guest, const json_t *parameters)
+static json_t *probe(struct guest *, const json_t *parameters)
 {
 	const json_t *links = json_object_get(parameters, "links");
 	json_int_t cookie = json_integer_value(json_object_get(parameters, "cookie"));
@@ -56,7 +56,6 @@ static json_t *probe(struct guest *guest, const json_t *parameters)
 	size_t n = json_array_size(links);
 	json_t *heard;
 
-	(void)guest;
 	n = n < LINKS_MAX ? n : LINKS_MAX;
 	for (size_t i = 0; i < n; i++) {
 		const json_t *link = json_array_get(links, i);
@@ -107,9 +106,8 @@ static json_t *write_files(struct guest *guest, const json_t *parameters)
 }
 
 /* What was written stays, whether or not the service starts at once. */
-static json_t *start(struct guest *guest, const json_t *parameters)
+static json_t *start(struct guest *guest, const json_t *)
 {
-	(void)parameters;
 	guest->started = true;
 	return install_start(guest->why) < 0 ? NULL : json_object();
 }

@@ -165,29 +165,20 @@ static int ask_all(struct host *host)
 
 /* ---- the other machines ---- */
 
-/* What they refuse is in their own words. */
-static int failed(struct host *host, const struct ctl_client *client, const char *name, int r)
-{
-	return door_failed(client, name, r, host->why);
-}
-
 static int call(struct host *host, uint8_t node, const char *method, json_t *parameters,
 		json_t **ret)
 {
 	int r = door_call(host->client[node], method, parameters, ret);
 
-	return r < 0 ? failed(host, host->client[node], host->plan.node[node].name, r) : 0;
+	return r < 0 ? door_failed(host->client[node], host->plan.node[node].name, r, host->why)
+		     : 0;
 }
 
 /* Why a machine cannot be the next node. */
-static int look_at(struct host *host, const struct machine *machine, const char *version)
+static int look_at(struct host *host, const struct machine *machine)
 {
 	const struct plan *plan = &host->plan;
 
-	int r = door_check(machine, &plan->node[0], version, host->why);
-
-	if (r < 0)
-		return r;
 	for (uint8_t n = 0; n < plan->n_nodes; n++)
 		if (strcmp(plan->node[n].name, machine->name) == 0)
 			return say_why(host->why, SETUP_WHY, -EINVAL,
@@ -197,9 +188,9 @@ static int look_at(struct host *host, const struct machine *machine, const char 
 	return 0;
 }
 
-static void compare_clocks(const struct machine *machine, int64_t now_us)
+static void compare_clocks(const struct machine *machine)
 {
-	int64_t ahead_us = us_between((int64_t)clock_wall_us(), now_us);
+	int64_t ahead_us = machine->ahead_us;
 	char text[DURATION_STRLEN];
 
 	if (ahead_us > -CLOCK_LIMIT_US && ahead_us < CLOCK_LIMIT_US)
@@ -217,30 +208,18 @@ static int welcome(struct host *host, struct visitor *visitor)
 	const struct plan *plan = &host->plan;
 	struct machine *machine = &host->plan.node[plan->n_nodes];
 	json_t *about = json_pack("{s:s, s:b}", "cluster", plan->cluster, "fence", plan->fence);
-	json_t *reply = NULL;
-	int r = door_call(visitor->client, SETUP_INTERFACE "Describe", about, &reply);
+	int r = door_describe(visitor, about, &plan->node[0], machine, host->why);
 
-	if (r < 0)
-		r = failed(host, visitor->client, visitor->there, r);
-	else if (machine_parse(json_object_get(reply, "machine"), machine) < 0)
-		r = say_why(host->why, SETUP_WHY, -EBADMSG,
-			    "%s: it has another version of Holdfast", visitor->there);
+	if (r >= 0)
+		r = look_at(host, machine);
 	if (r >= 0) {
-		const char *version = json_string_value(json_object_get(reply, "version"));
-
-		memcpy(machine->there, visitor->there, sizeof machine->there);
-		memcpy(machine->here, visitor->here, sizeof machine->here);
-		r = look_at(host, machine, version);
-	}
-	if (r >= 0) {
-		compare_clocks(machine, json_integer_value(json_object_get(reply, "now_us")));
+		compare_clocks(machine);
 		host->client[host->plan.n_nodes++] = TAKE_PTR(visitor->client);
 		(void)printf("%s has joined from %s\n", machine->name, machine->there);
 	} else {
 		door_turn_away(visitor->client, host->why);
 		visitor->client = ctl_client_free(visitor->client);
 	}
-	json_decref(reply);
 	return r;
 }
 
@@ -287,7 +266,8 @@ static int probe_links(struct host *host, uint8_t node, struct trial probe[LINKS
 		probe[k].heard = probe[k].heard &&
 				 json_is_true(json_array_get(json_object_get(reply, "heard"), k));
 	json_decref(reply);
-	return r < 0 ? failed(host, host->client[node], host->plan.node[node].name, r) : 0;
+	return r < 0 ? door_failed(host->client[node], host->plan.node[node].name, r, host->why)
+		     : 0;
 }
 
 /* Links that carry no heartbeats are left out, as long as one does. */

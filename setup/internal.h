@@ -84,6 +84,7 @@ struct machine {
 	struct bmc bmc;
 	/* Of one that has joined: the ends of its connection, there and on the first machine. */
 	char there[INET6_ADDRSTRLEN], here[INET6_ADDRSTRLEN];
+	int64_t ahead_us;	 /* and its clock */
 	uint8_t link[LINKS_MAX]; /* the address that it has on each link */
 };
 
@@ -165,9 +166,11 @@ _must_check_ int door_call(struct ctl_client *client, const char *method, json_t
 /* Says in `why` what a call to `name` came to. Returns r. */
 int door_failed(const struct ctl_client *client, const char *name, int r, char why[SETUP_WHY]);
 void door_turn_away(struct ctl_client *client, const char *why);
-/* What is asked of any machine that comes to `self`. */
-_must_check_ int door_check(const struct machine *machine, const struct machine *self,
-			    const char *version, char why[SETUP_WHY]);
+/* Has a visitor say what machine it is, and checks what is asked of any that comes to `self`.
+ * `about`: the parameters of Describe, taken over. */
+_must_check_ int door_describe(const struct visitor *visitor, json_t *about,
+			       const struct machine *self, struct machine *ret,
+			       char why[SETUP_WHY]);
 
 /* ---- install.c ---- */
 

@@ -202,28 +202,16 @@ static int write_in(struct successor *s)
 
 static int check(struct successor *s, const struct visitor *visitor)
 {
-	json_t *reply = NULL;
-	int r = door_call(s->client, SETUP_INTERFACE "Describe",
-			  json_pack("{s:s, s:b}", "cluster", s->config->cluster_name, "fence", 0),
-			  &reply);
+	json_t *about = json_pack("{s:s, s:b}", "cluster", s->config->cluster_name, "fence", 0);
+	int r = door_describe(visitor, about, &s->self, &s->machine, s->why);
 
 	if (r < 0)
-		r = door_failed(s->client, visitor->there, r, s->why);
-	else if (machine_parse(json_object_get(reply, "machine"), &s->machine) < 0)
-		r = say_why(s->why, SETUP_WHY, -EBADMSG, "%s: it has another version of Holdfast",
-			    visitor->there);
-	memcpy(s->machine.there, visitor->there, sizeof s->machine.there);
-	if (r >= 0)
-		r = door_check(&s->machine, &s->self,
-			       json_string_value(json_object_get(reply, "version")), s->why);
-	if (r >= 0 && !s->adds && strcmp(s->machine.name, s->name) != 0)
-		r = say_why(s->why, SETUP_WHY, -EINVAL,
-			    "the new machine is called %s. Name it as the old one: hostnamectl "
-			    "set-hostname %s",
-			    s->machine.name, s->name);
-	json_decref(reply);
-	if (r < 0)
 		return r;
+	if (!s->adds && strcmp(s->machine.name, s->name) != 0)
+		return say_why(s->why, SETUP_WHY, -EINVAL,
+			       "the new machine is called %s. Name it as the old one: hostnamectl "
+			       "set-hostname %s",
+			       s->machine.name, s->name);
 	return s->adds ? write_in(s) : check_addresses(s);
 }
 
@@ -239,7 +227,7 @@ static int let_in(struct successor *s)
 		r = door_invite(who, s->self.address[0].text, SETUP_AGAIN, &visitor, s->why);
 		if (r < 0)
 			return r;
-		s->client = TAKE_PTR(visitor.client);
+		s->client = visitor.client;
 		if (check(s, &visitor) >= 0)
 			return 0;
 		log_err("%s", s->why);
@@ -251,10 +239,9 @@ static int let_in(struct successor *s)
 
 static int tell(struct successor *s, const char *method, json_t *parameters)
 {
-	json_t *reply = NULL;
+	json_auto_t *reply = NULL;
 	int r = door_call(s->client, method, parameters, &reply);
 
-	json_decref(reply);
 	return r < 0 ? door_failed(s->client, s->name, r, s->why) : 0;
 }
 
