@@ -116,7 +116,7 @@ static ha_time take_answer(struct arbiters *a, struct arbiter *arbiter, uint64_t
 	return HA_TIME_ZERO;
 }
 
-static int on_packet(sd_event_source *source, int fd, uint32_t events, void *userdata)
+static int on_packet(sd_event_source *source, int, uint32_t, void *userdata)
 {
 	struct arbiters *a = userdata;
 	const struct echo_socket *s = &a->sockets[source == a->sources[1]];
@@ -125,8 +125,6 @@ static int on_packet(sd_event_source *source, int fd, uint32_t events, void *use
 	struct echo echo;
 	int r = 0;
 
-	(void)fd;
-	(void)events;
 	for (int i = 0; i < PACKETS_MAX && r != -EAGAIN; i++) {
 		r = echo_answer(s, &from, &echo);
 		for (size_t k = 0; r > 0 && k < a->n; k++)

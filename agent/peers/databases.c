@@ -6,6 +6,7 @@
 #include "util/clock.h"
 #include "util/digest.h"
 #include "util/hash.h"
+#include "util/hex.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -228,8 +229,7 @@ static void tell_keeper(struct copy *copy, const struct database_config *databas
 	memcpy(leave.other, d->host->config->nodes[other].name, sizeof leave.other);
 	put_addresses(d->host, other, news->heard, &leave);
 	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &copy->id, sizeof copy->id, digest);
-	for (size_t i = 0; i < POSTGRES_SECRET_SIZE / 2; i++)
-		(void)snprintf(leave.secret + 2 * i, 3, "%02x", digest[i]);
+	hex_write(digest, POSTGRES_SECRET_SIZE / 2, leave.secret);
 	copy->stale = postgres_send(copy->fd, postgres_leave_to_json(&leave)) < 0;
 	copy->told = *news;
 	explicit_bzero(leave.secret, sizeof leave.secret);

@@ -26,7 +26,6 @@ struct off {
 	unsigned int seen;    /* readings of off in a row */
 	unsigned int flipped; /* times that it was on again after off */
 	bool accepted;	      /* an order was accepted, at least once */
-	bool was_on;	      /* a reading said on */
 };
 
 static ha_time now(const struct fence_act *act)
@@ -139,7 +138,6 @@ static int round_off(struct off *off, struct fence_error *error)
 	}
 	if (power == FENCE_POWER_OFF)
 		return ++off->seen >= READINGS_OFF;
-	off->was_on = true;
 	if (off->seen > 0 && off->how == FENCE_ORDER_CYCLE)
 		return 1;
 	if (off->seen > 0) {
