@@ -3,7 +3,6 @@
 #include "config/internal.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <limits.h>
 #include <string.h>
 #include <unistd.h>

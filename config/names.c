@@ -2,7 +2,6 @@
 /* Values that name other objects of the file: all names are known when they are read. */
 #include "config/internal.h"
 
-#include <errno.h>
 #include <string.h>
 
 /* ---- lists of names: indexes with their number beside them, or a set of bits ---- */

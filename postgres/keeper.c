@@ -16,7 +16,6 @@
 #include "util/log.h"
 
 #include <errno.h>
-#include <stdarg.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>

@@ -3,9 +3,7 @@
 #include "rest/gateway.h"
 #include "util/clock.h"
 #include "util/hash.h"
-#include "util/log.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <poll.h>
 #include <string.h>

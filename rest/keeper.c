@@ -12,7 +12,6 @@
 #include "util/clock.h"
 #include "util/secret.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <gnutls/crypto.h>

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "rest/known.h"
 
-#include <arpa/inet.h>
 #include <string.h>
 
 /* The digests are made with a secret key, so that a comparison which ends early tells nothing that

@@ -3,7 +3,6 @@
 
 #include "util/parse.h"
 
-#include <errno.h>
 #include <string.h>
 
 #define API "/api/v1/"

@@ -6,7 +6,6 @@
 #include "util/clock.h"
 #include "util/parse.h"
 
-#include <errno.h>
 #include <string.h>
 #include <strings.h>
 

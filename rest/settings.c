@@ -5,7 +5,6 @@
 #include "util/address.h"
 #include "util/log.h"
 
-#include <arpa/inet.h>
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>

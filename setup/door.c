@@ -9,7 +9,6 @@
 #include "util/port.h"
 #include "util/why.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>

@@ -7,7 +7,6 @@
 #include "include/config.h"
 #include "util/address.h"
 #include "util/clock.h"
-#include "util/echo.h"
 #include "util/log.h"
 #include "util/parse.h"
 #include "util/secret.h"

@@ -6,7 +6,6 @@
 #include "include/config.h"
 #include "include/hb.h"
 #include "util/address.h"
-#include "util/clock.h"
 #include "util/echo.h"
 #include "util/file.h"
 #include "util/log.h"

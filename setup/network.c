@@ -8,7 +8,6 @@
 #include "include/net.h"
 #include "util/address.h"
 #include "util/clock.h"
-#include "util/echo.h"
 #include "util/parse.h"
 #include "util/why.h"
 

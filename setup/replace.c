@@ -16,7 +16,6 @@
 
 #include <errno.h>
 #include <glob.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>

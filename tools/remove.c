@@ -4,7 +4,6 @@
 #include "include/copies.h"
 #include "tools/tools.h"
 
-#include <errno.h>
 #include <jansson.h>
 #include <string.h>
 #include <sysexits.h>

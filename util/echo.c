@@ -5,7 +5,6 @@
 #include "util/clock.h"
 #include "util/codec.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <linux/icmp.h>
 #include <netinet/icmp6.h>

@@ -3,7 +3,6 @@
 #include "util/file.h"
 #include "util/program.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <pwd.h>

@@ -4,7 +4,6 @@
 #include "util/address.h"
 #include "util/clock.h"
 #include "util/echo.h"
-#include "util/log.h"
 
 #include <errno.h>
 #include <string.h>

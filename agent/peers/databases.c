@@ -8,7 +8,6 @@
 #include "util/hash.h"
 #include "util/hex.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

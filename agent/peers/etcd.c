@@ -4,7 +4,6 @@
 #include "agent/peers/companion.h"
 #include "agent/peers/sites.h"
 #include "util/clock.h"
-#include "util/log.h"
 #include "util/program.h"
 
 #include <errno.h>

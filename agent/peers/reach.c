@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/peers/reach.h"
 
-#include "include/channel.h"
 #include "util/clock.h"
 
 #include <errno.h>

@@ -3,7 +3,6 @@
 
 #include "util/file.h"
 
-#include <ctype.h>
 #include <getopt.h>
 #include <string.h>
 

@@ -4,7 +4,6 @@
 #include "ctl/channel/internal.h"
 
 #include "util/address.h"
-#include "util/port.h"
 
 #include <errno.h>
 #include <string.h>

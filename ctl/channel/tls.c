@@ -6,7 +6,6 @@
 #include "ctl/channel/internal.h"
 
 #include <errno.h>
-#include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>

@@ -4,7 +4,6 @@
 
 #include "util/clock.h"
 #include "util/file.h"
-#include "util/log.h"
 
 #include <arpa/inet.h>
 #include <curl/curl.h>

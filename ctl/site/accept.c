@@ -3,7 +3,6 @@
  * There he may call what is for other sites, and nothing else. */
 #include "ctl/site/internal.h"
 
-#include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>

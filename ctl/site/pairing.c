@@ -11,7 +11,6 @@
 #include "util/hex.h"
 #include "util/parse.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <jansson.h>

@@ -5,8 +5,6 @@
  */
 #include "fence/agents/modbus.h"
 
-#include "util/parse.h"
-
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
