@@ -5,8 +5,8 @@
 #include "setup/internal.h"
 
 #include "include/config.h"
+#include "util/address.h"
 #include "util/clock.h"
-#include "util/echo.h"
 #include "util/log.h"
 #include "util/parse.h"
 #include "util/secret.h"
@@ -47,7 +47,7 @@ static json_t *describe(struct guest *guest, const json_t *parameters)
 			 (json_int_t)clock_wall_us(), "machine", machine_print(&guest->self));
 }
 
-static json_t *probe(struct guest *guest, const json_t *parameters)
+static json_t *probe(struct guest *, const json_t *parameters)
 {
 	const json_t *links = json_object_get(parameters, "links");
 	json_int_t cookie = json_integer_value(json_object_get(parameters, "cookie"));
@@ -55,7 +55,6 @@ static json_t *probe(struct guest *guest, const json_t *parameters)
 	size_t n = json_array_size(links);
 	json_t *heard;
 
-	(void)guest;
 	n = n < LINKS_MAX ? n : LINKS_MAX;
 	for (size_t i = 0; i < n; i++) {
 		const json_t *link = json_array_get(links, i);
@@ -106,9 +105,8 @@ static json_t *write_files(struct guest *guest, const json_t *parameters)
 }
 
 /* What was written stays, whether or not the service starts at once. */
-static json_t *start(struct guest *guest, const json_t *parameters)
+static json_t *start(struct guest *guest, const json_t *)
 {
-	(void)parameters;
 	guest->started = true;
 	return install_start(guest->why) < 0 ? NULL : json_object();
 }
@@ -197,9 +195,9 @@ static int read_address(const char *text, struct sockaddr_storage *ret)
 	if (n >= sizeof address || (text[n] && parse_u64(text + n + 1, 1, UINT16_MAX, &port) < 0))
 		return -EINVAL;
 	memcpy(address, text, n);
-	if (echo_address(address, ret) < 0)
+	if (address_parse(address, ret) < 0)
 		return -EINVAL;
-	(void)channel_set_port(ret, (uint16_t)port);
+	address_set_port(ret, (uint16_t)port);
 	return 0;
 }
 

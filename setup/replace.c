@@ -9,13 +9,13 @@
 #include "setup/internal.h"
 
 #include "include/config.h"
+#include "util/address.h"
 #include "util/file.h"
 #include "util/log.h"
 #include "util/why.h"
 
 #include <errno.h>
 #include <glob.h>
-#include <netdb.h>
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>
@@ -126,10 +126,7 @@ static int check_addresses(struct successor *s)
 	char address[INET6_ADDRSTRLEN];
 
 	for (uint8_t k = 0; k < node->n_links; k++) {
-		if (getnameinfo((const struct sockaddr *)&node->link[k], sizeof node->link[k],
-				address, sizeof address, NULL, 0, NI_NUMERICHOST) != 0)
-			continue;
-		if (!machine_has(&s->machine, address))
+		if (*address_text(&node->link[k], address) && !machine_has(&s->machine, address))
 			return say_why(s->why, SETUP_WHY, -EINVAL,
 				       "%s has the address %s in the configuration. Give it to the "
 				       "new machine, then run 'holdfast join' again",
@@ -150,8 +147,7 @@ static int find_links(struct successor *s, char *ret, size_t size)
 		const struct own_address *own = NULL, *found = NULL;
 		char text[INET6_ADDRSTRLEN] = "";
 
-		(void)getnameinfo((const struct sockaddr *)&node->link[k], sizeof node->link[k],
-				  text, sizeof text, NULL, 0, NI_NUMERICHOST);
+		(void)address_text(&node->link[k], text);
 		for (uint8_t i = 0; i < s->self.n_addresses; i++)
 			if (strcmp(s->self.address[i].text, text) == 0)
 				own = &s->self.address[i];
@@ -205,28 +201,16 @@ static int write_in(struct successor *s)
 
 static int check(struct successor *s, const struct visitor *visitor)
 {
-	json_t *reply = NULL;
-	int r = door_call(s->client, SETUP_INTERFACE "Describe",
-			  json_pack("{s:s, s:b}", "cluster", s->config->cluster_name, "fence", 0),
-			  &reply);
+	json_t *about = json_pack("{s:s, s:b}", "cluster", s->config->cluster_name, "fence", 0);
+	int r = door_describe(visitor, about, &s->self, &s->machine, s->why);
 
 	if (r < 0)
-		r = door_failed(s->client, visitor->there, r, s->why);
-	else if (machine_parse(json_object_get(reply, "machine"), &s->machine) < 0)
-		r = say_why(s->why, SETUP_WHY, -EBADMSG, "%s: it has another version of Holdfast",
-			    visitor->there);
-	memcpy(s->machine.there, visitor->there, sizeof s->machine.there);
-	if (r >= 0)
-		r = door_check(&s->machine, &s->self,
-			       json_string_value(json_object_get(reply, "version")), s->why);
-	if (r >= 0 && !s->adds && strcmp(s->machine.name, s->name) != 0)
-		r = say_why(s->why, SETUP_WHY, -EINVAL,
-			    "the new machine is called %s. Name it as the old one: hostnamectl "
-			    "set-hostname %s",
-			    s->machine.name, s->name);
-	json_decref(reply);
-	if (r < 0)
 		return r;
+	if (!s->adds && strcmp(s->machine.name, s->name) != 0)
+		return say_why(s->why, SETUP_WHY, -EINVAL,
+			       "the new machine is called %s. Name it as the old one: hostnamectl "
+			       "set-hostname %s",
+			       s->machine.name, s->name);
 	return s->adds ? write_in(s) : check_addresses(s);
 }
 
@@ -242,7 +226,7 @@ static int let_in(struct successor *s)
 		r = door_invite(who, s->self.address[0].text, SETUP_AGAIN, &visitor, s->why);
 		if (r < 0)
 			return r;
-		s->client = TAKE_PTR(visitor.client);
+		s->client = visitor.client;
 		if (check(s, &visitor) >= 0)
 			return 0;
 		log_err("%s", s->why);
@@ -254,10 +238,9 @@ static int let_in(struct successor *s)
 
 static int tell(struct successor *s, const char *method, json_t *parameters)
 {
-	json_t *reply = NULL;
+	json_auto_t *reply = NULL;
 	int r = door_call(s->client, method, parameters, &reply);
 
-	json_decref(reply);
 	return r < 0 ? door_failed(s->client, s->name, r, s->why) : 0;
 }
 

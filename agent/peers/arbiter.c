@@ -4,7 +4,6 @@
 #include "util/address.h"
 #include "util/clock.h"
 #include "util/echo.h"
-#include "util/log.h"
 
 #include <errno.h>
 #include <string.h>
@@ -116,7 +115,7 @@ static ha_time take_answer(struct arbiters *a, struct arbiter *arbiter, uint64_t
 	return HA_TIME_ZERO;
 }
 
-static int on_packet(sd_event_source *source, int fd, uint32_t events, void *userdata)
+static int on_packet(sd_event_source *source, int, uint32_t, void *userdata)
 {
 	struct arbiters *a = userdata;
 	const struct echo_socket *s = &a->sockets[source == a->sources[1]];
@@ -125,8 +124,6 @@ static int on_packet(sd_event_source *source, int fd, uint32_t events, void *use
 	struct echo echo;
 	int r = 0;
 
-	(void)fd;
-	(void)events;
 	for (int i = 0; i < PACKETS_MAX && r != -EAGAIN; i++) {
 		r = echo_answer(s, &from, &echo);
 		for (size_t k = 0; r > 0 && k < a->n; k++)
@@ -253,7 +250,7 @@ void arbiters_reload(struct arbiters *a)
 		struct arbiter *arbiter = &a->all[a->n++];
 
 		(void)snprintf(arbiter->address, sizeof arbiter->address, "%s", *address);
-		(void)!echo_address(*address, &arbiter->to); /* it was checked */
+		(void)!address_parse(*address, &arbiter->to); /* it was checked */
 		arbiter->since_wall_us = clock_wall_us();
 		arbiter->percent = 100;
 		for (size_t i = 0; i < n_old; i++)

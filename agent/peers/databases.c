@@ -2,11 +2,12 @@
 #include "agent/peers/databases.h"
 
 #include "include/channel.h"
+#include "util/address.h"
 #include "util/clock.h"
 #include "util/digest.h"
 #include "util/hash.h"
+#include "util/hex.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -192,16 +193,6 @@ static struct news gather(const struct copy *copy, const struct database_config 
 		.change = copy->leave.go_on ? copy->leave.change : 0};
 }
 
-static void put_address(const struct sockaddr_storage *link, char ret[static INET6_ADDRSTRLEN])
-{
-	const void *address =
-		link->ss_family == AF_INET6
-			? (const void *)&((const struct sockaddr_in6 *)link)->sin6_addr
-			: &((const struct sockaddr_in *)link)->sin_addr;
-
-	(void)inet_ntop(link->ss_family, address, ret, INET6_ADDRSTRLEN);
-}
-
 /* Links that work come first, of these the ones that clients do not use (rule U9b). */
 static void put_addresses(const struct host *host, uint8_t other, uint8_t heard,
 			  struct postgres_leave *ret)
@@ -213,9 +204,10 @@ static void put_addresses(const struct host *host, uint8_t other, uint8_t heard,
 	for (int works = 1; works >= 0; works--)
 		for (uint8_t i = 0; i < all; i++)
 			if ((heard >> links[i] & 1) == works)
-				put_address(&config->nodes[other].link[links[i]], ret->theirs[n++]);
+				address_text(&config->nodes[other].link[links[i]],
+					     ret->theirs[n++]);
 	for (uint8_t i = 0; i < config->n_links; i++)
-		put_address(&config->nodes[host->self].link[i], ret->ours[i]);
+		address_text(&config->nodes[host->self].link[i], ret->ours[i]);
 }
 
 static void tell_keeper(struct copy *copy, const struct database_config *database,
@@ -236,8 +228,7 @@ static void tell_keeper(struct copy *copy, const struct database_config *databas
 	memcpy(leave.other, d->host->config->nodes[other].name, sizeof leave.other);
 	put_addresses(d->host, other, news->heard, &leave);
 	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &copy->id, sizeof copy->id, digest);
-	for (size_t i = 0; i < POSTGRES_SECRET_SIZE / 2; i++)
-		(void)snprintf(leave.secret + 2 * i, 3, "%02x", digest[i]);
+	hex_write(digest, POSTGRES_SECRET_SIZE / 2, leave.secret);
 	copy->stale = postgres_send(copy->fd, postgres_leave_to_json(&leave)) < 0;
 	copy->told = *news;
 	explicit_bzero(leave.secret, sizeof leave.secret);

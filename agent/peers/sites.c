@@ -3,6 +3,7 @@
 
 #include "agent/peers/companion.h"
 #include "include/volume.h"
+#include "util/address.h"
 #include "util/digest.h"
 #include "util/hex.h"
 #include "util/log.h"
@@ -10,7 +11,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -164,7 +164,7 @@ static struct sockaddr_storage listen_address(const struct config *config)
 
 	if (strchr(config->site.address, ':'))
 		ret.ss_family = AF_INET6;
-	((struct sockaddr_in *)&ret)->sin_port = htons(config->site.port); /* of both families */
+	address_set_port(&ret, config->site.port);
 	return ret;
 }
 

@@ -4,15 +4,43 @@
 #include "ctl/channel/internal.h"
 
 #include "util/address.h"
-#include "util/port.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
+/* A node that has less than its kept share always gets one more; beyond it only what the kept
+ * shares of all others leave. */
+bool slots_inbound(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self, uint8_t node)
+{
+	unsigned int taken = 0;
+
+	if (open[node] >= CHANNEL_INBOUND_NODE_MAX)
+		return false;
+	if (open[node] < CHANNEL_INBOUND_NODE_KEPT)
+		return true;
+	for (uint8_t n = 0; n < n_nodes; n++) {
+		bool other = n != node && n != self;
+
+		taken += other && open[n] < CHANNEL_INBOUND_NODE_KEPT ? CHANNEL_INBOUND_NODE_KEPT
+								      : open[n];
+	}
+	return taken < CHANNEL_INBOUND_MAX;
+}
+
+bool slots_client(const struct client_counts *counts, const struct ctl_peer *peer)
+{
+	if (peer->uid == 0)
+		return counts->all < CHANNEL_CLIENTS_MAX;
+	if (peer->access == CTL_ACCESS_VIEW && counts->readers >= CHANNEL_READERS_MAX)
+		return false;
+	/* who applies a configuration has one to each node */
+	return (counts->same < CHANNEL_CLIENTS_UID_MAX || peer->access == CTL_ACCESS_ADMIN) &&
+	       counts->others < CHANNEL_CLIENTS_MAX - CHANNEL_CLIENTS_ROOT;
+}
+
 #define ACCEPTS_PER_TURN 32
-#define BACKLOG		 64
 
 /* ---- other nodes ---- */
 
@@ -55,7 +83,7 @@ static int open_port(struct channel *channel, uint8_t path)
 	*port = (struct tcp_port){.carrier = &channel->carrier,
 				  .address = s->node[s->self].link[path],
 				  .accepted = accept_node};
-	(void)channel_set_port(&port->address, s->port);
+	address_set_port(&port->address, s->port);
 	(void)snprintf(port->place, sizeof port->place, " (link %u)", path + 1U);
 	(void)snprintf(port->harm, sizeof port->harm, "other nodes cannot send commands by link %u",
 		       path + 1U);
