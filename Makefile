@@ -146,8 +146,8 @@ link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(PKG_LIBS) $(1)
 $(B)/bin/holdfastd: $(B)/obj/agent/main.o $(call lib,$(AGENT) report store config proc resource monitor fence ctl/site ctl/channel ctl net hb core core/events util)
 	$(call link,$(EXPAT_LIBS))
-$(B)/bin/holdfast-manager: $(B)/obj/manage/main.o $(call lib,manage report store config resource proc net ctl core core/events util)
-	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
+$(B)/bin/holdfast-manager: $(B)/obj/manage/main.o $(call lib,manage report store config resource proc net ctl/site ctl/channel ctl core core/events util)
+	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_node crm_resource pacemakerd
 $(B)/bin/holdfast-ocf: $(B)/obj/ocf/main.o $(call lib,ocf ctl proc util)
 	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done

@@ -5,7 +5,7 @@
 /*
  * The daemon's own state and the calls between its files: start.c builds it, loop.c waits for
  * descriptors and the one timer, step.c feeds the core and carries out its actions, resource.c
- * drives floating IPs and programs, record.c keeps events, api/ answers clients.
+ * drives floating IPs and programs, record.c keeps events, api/ is the door for clients.
  */
 
 #include "agent/api/api.h"
@@ -24,7 +24,6 @@
 #include "agent/guard/watchdog.h"
 #include "agent/refusals.h"
 #include "agent/trace/trace.h"
-#include "report/verdict.h"
 #include "include/ctl.h"
 #include "include/hb.h"
 #include "include/net.h"

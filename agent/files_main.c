@@ -6,7 +6,6 @@
 #include "include/deciders.h"
 #include "agent/machine/missing.h"
 #include "agent/peers/etcd.h"
-#include "agent/peers/steps.h"
 #include "include/ctl.h"
 #include "include/resource.h"
 #include "util/clock.h"
@@ -306,21 +305,6 @@ static int fetch(char *const *args)
 	return answer(text, size) < 0 ? fail("no memory") : 0;
 }
 
-/* ---- steps ---- */
-
-static int take_steps(char *const *args)
-{
-	_cleanup_free_ char *text = NULL;
-	char why[STEPS_WHY] = "";
-	size_t n = 0;
-
-	if (read_text(&text, &n) < 0)
-		return fail("no memory");
-	if (steps_run(args[0], strcmp(args[1], "part") == 0, text, why) < 0)
-		return fail("%s", why);
-	return answer("", 0) < 0;
-}
-
 /* ---- the command line ---- */
 
 int files_main(int argc, char **argv)
@@ -329,9 +313,9 @@ int files_main(int argc, char **argv)
 		const char *verb;
 		size_t n;
 		int (*run)(char *const *args);
-	} verbs[] = {{"keep", 2, keep},	       {"forget", 1, forget}, {"install", 5, install},
-		     {"hash", 1, hash_file},   {"fetch", 3, fetch},   {"missing", 0, find_missing},
-		     {"steps", 2, take_steps}, {"change", 5, change}};
+	} verbs[] = {{"keep", 2, keep},	     {"forget", 1, forget}, {"install", 5, install},
+		     {"hash", 1, hash_file}, {"fetch", 3, fetch},   {"missing", 0, find_missing},
+		     {"change", 5, change}};
 
 	for (size_t i = 0; argc > 1 && i < sizeof verbs / sizeof *verbs; i++)
 		if (strcmp(argv[1], verbs[i].verb) == 0 && (size_t)argc - 2 == verbs[i].n)

@@ -168,8 +168,7 @@ static void housekeeping(struct agent *agent, ha_time now)
 	record_housekeeping(&agent->records);
 	tell_refusals(agent, now);
 	obstacles_look(&agent->obstacles);
-	facts_collect(&agent->api, now);
-	facts_tell_manager(&agent->api);
+	board_watch_disk(&agent->api, now);
 }
 
 /* ---- leaving ---- */
@@ -274,6 +273,7 @@ static ha_time others_deadline(const struct agent *agent)
 	t = ha_time_min(t, volumes_deadline(agent->volumes));
 	t = ha_time_min(t, apply_deadline(agent->apply));
 	t = ha_time_min(t, replicate_deadline(agent->records.replicate));
+	t = ha_time_min(t, api_deadline(&agent->api));
 	t = ha_time_min(t, agent->house_at);
 	t = ha_time_min(t, agent->obstacles.look_at);
 	t = ha_time_min(t, watchdog_deadline(&agent->watchdog));
@@ -285,6 +285,18 @@ static ha_time others_deadline(const struct agent *agent)
 }
 
 /* ---- turns ---- */
+
+static void enter_turn(struct agent *agent, ha_time now)
+{
+	agent->in_turn = true;
+	board_turn_begins(agent->api.board, now);
+}
+
+static void leave_turn(struct agent *agent)
+{
+	agent->in_turn = false;
+	board_turn_ends(agent->api.board);
+}
 
 /* What waited in the sockets while this process did not run is news of others, to be heard
  * before they are judged; but not without end, should it come faster than it is read. */
@@ -302,7 +314,7 @@ static bool wake_up(struct agent *agent)
 	uint64_t late_us = ha_time_since(now, agent->armed);
 	uint64_t stall_us = agent->host.config->timing.interval_us;
 
-	agent->in_turn = true;
+	enter_turn(agent, now);
 	if (core_sleeps(agent->host.core)) /* only the kernel knows what was meanwhile */
 		step_now(agent, &tick);
 	if (!ha_time_reached(agent->armed, now))
@@ -362,7 +374,7 @@ static void turn_end(struct agent *agent)
 	agent->whole_at = ha_time_add(clock_boot(), WHOLE_US);
 	(void)choose_time(agent);
 	agent->news = true; /* there may be other descriptors, or timers */
-	agent->in_turn = false;
+	leave_turn(agent);
 }
 
 void loop_beat(struct agent *agent)
@@ -377,7 +389,7 @@ void loop_beat(struct agent *agent)
 	choose_wakes(agent);
 	if (whole || agent->news || !choose_time(agent))
 		turn_end(agent);
-	agent->in_turn = false;
+	leave_turn(agent);
 }
 
 void loop_turn(struct host *host)
@@ -548,7 +560,7 @@ int loop_init(struct agent *agent)
 
 void loop_begin(struct agent *agent)
 {
-	agent->in_turn = true;
+	enter_turn(agent, clock_boot());
 	step_now(agent, &tick);
 	turn_end(agent);
 	notify_manager(agent->notify, "READY=1");

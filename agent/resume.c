@@ -3,6 +3,7 @@
 
 #include "agent/layout.h"
 #include "include/kernel.h"
+#include "include/manager.h"
 
 #include "util/clock.h"
 #include "util/hash.h"
@@ -17,7 +18,7 @@
 #include <sys/stat.h>
 
 #define MAGIC	  0x68664d656d6f727bULL /* grows whenever struct head changes */
-#define HEAD_SIZE 4096			/* the core begins behind it */
+#define HEAD_SIZE MANAGER_CORE_AT	/* the core begins behind it */
 #define FORM_MAX  (64U << 20)
 #define TIMES_MAX 3 /* so many successors in a row */
 #define TIMES_US  (600 * USEC_PER_SEC)
@@ -53,6 +54,8 @@ struct resume {
 	struct head *head;
 	void *core;    /* behind it */
 	bool in_place; /* the agent's core is there */
+	bool lasts;    /* it is a file, which the next agent finds */
+	int fd;
 };
 
 /* For the handler of faults, which knows nothing else. */
@@ -183,11 +186,12 @@ static int open_file(const char *run_directory, int flags)
 	return TAKE_FD(fd);
 }
 
-static int map_file(struct resume *resume, const char *run_directory)
+/* Takes over `file`, which may be -errno. */
+static int map_file(struct resume *resume, int file)
 {
 	const struct layout *types = &layout_of_core;
 	size_t size = HEAD_SIZE + core_size();
-	_cleanup_close_ int fd = open_file(run_directory, O_RDWR | O_CREAT);
+	_cleanup_close_ int fd = file;
 	int r;
 	void *at;
 
@@ -204,6 +208,7 @@ static int map_file(struct resume *resume, const char *run_directory)
 	if (at == MAP_FAILED)
 		return -errno;
 	(void)madvise(at, size, MADV_DONTFORK);
+	resume->fd = TAKE_FD(fd);
 	resume->head = at;
 	resume->core = (char *)at + HEAD_SIZE;
 	return 0;
@@ -240,17 +245,26 @@ static void ignore_faults(void)
 
 struct resume *resume_open(const char *run_directory)
 {
-	struct resume *resume = calloc(1, sizeof *resume);
-	int r = resume ? map_file(resume, run_directory) : -ENOMEM;
+	_cleanup_free_ struct resume *resume = calloc(1, sizeof *resume);
+	int r;
 
-	if (r >= 0)
-		return resume;
-	free(resume);
+	if (!resume)
+		return NULL;
+	r = map_file(resume, open_file(run_directory, O_RDWR | O_CREAT));
+	resume->lasts = r >= 0;
+	if (resume->lasts)
+		return TAKE_PTR(resume);
 	log_warning(
 		"cannot save the state of holdfastd in %s: %s. If holdfastd is killed, the groups "
 		"of this node are restarted",
 		run_directory, strerror(-r));
-	return NULL;
+	r = map_file(resume, memfd_create("holdfast-core", MFD_CLOEXEC));
+	return r < 0 ? NULL : TAKE_PTR(resume);
+}
+
+int resume_fd(const struct resume *resume)
+{
+	return resume->fd;
 }
 
 static const char *core_refusal(int r)
@@ -270,7 +284,7 @@ static const char *core_refusal(int r)
 const char *resume_begin(struct resume *resume, const struct core_config *config,
 			 const struct durable_state *state, struct resume_lease *ret)
 {
-	const char *refused = resume ? refusal(resume->head) : "";
+	const char *refused = refusal(resume->head);
 	struct core_self_info self;
 	int r;
 
@@ -311,13 +325,8 @@ static void begin_anew(struct resume *resume)
 	watch_faults(resume->head);
 }
 
-struct core *resume_place(struct resume *resume, struct core *former, struct core *core,
-			  uint64_t config)
+struct core *resume_place(struct resume *resume, struct core *core, uint64_t config)
 {
-	if (!resume) {
-		(void)core_free(former);
-		return core;
-	}
 	resume_lock(resume);
 	core = core_place(core, resume->core);
 	if (!resume->in_place)
@@ -329,7 +338,7 @@ struct core *resume_place(struct resume *resume, struct core *former, struct cor
 
 void resume_hand_over(struct resume *resume)
 {
-	if (!resume)
+	if (!resume->lasts)
 		return;
 	resume->head->handed = 1;
 	(void)raise(SIGKILL);
@@ -337,16 +346,14 @@ void resume_hand_over(struct resume *resume)
 
 void resume_note_stopped(struct resume *resume, enum resume_stopped stopped)
 {
-	if (resume)
-		resume->head->stopped = (uint8_t)stopped;
+	resume->head->stopped = (uint8_t)stopped;
 }
 
 bool resume_was_stopped(const struct resume *resume)
 {
-	const struct head *head = resume ? resume->head : NULL;
+	const struct head *head = resume->head;
 
-	return head && head->magic == MAGIC && head->boot && head->boot == boot_id() &&
-	       head->stopped;
+	return head->magic == MAGIC && head->boot && head->boot == boot_id() && head->stopped;
 }
 
 void resume_end(struct resume *resume)
@@ -355,34 +362,29 @@ void resume_end(struct resume *resume)
 		resume->head->life = LIFE_ENDED;
 }
 
-struct resume *resume_free(struct resume *resume, struct core *core)
+struct resume *resume_free(struct resume *resume)
 {
-	if (!resume) {
-		(void)core_free(core);
+	if (!resume)
 		return NULL;
-	}
 	ignore_faults();
 	(void)munmap(resume->head, HEAD_SIZE + core_size());
+	(void)close(resume->fd);
 	free(resume);
 	return NULL;
 }
 
 void resume_lock(struct resume *resume)
 {
-	if (resume)
-		__atomic_store_n(&resume->head->locked, 1, __ATOMIC_SEQ_CST);
+	__atomic_store_n(&resume->head->locked, 1, __ATOMIC_SEQ_CST);
 }
 
 void resume_unlock(struct resume *resume)
 {
-	if (resume)
-		__atomic_store_n(&resume->head->locked, 0, __ATOMIC_SEQ_CST);
+	__atomic_store_n(&resume->head->locked, 0, __ATOMIC_SEQ_CST);
 }
 
 void resume_note_lease(struct resume *resume, uint64_t number, ha_time until, bool enforced)
 {
-	if (!resume)
-		return;
 	resume->head->lease_number = number;
 	resume->head->lease_until = until;
 	resume->head->enforced = enforced;

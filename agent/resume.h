@@ -17,9 +17,11 @@ struct resume;
 
 #define RESUME_FILE "memory" /* in the run directory */
 
-/* Maps the file, and makes it if there is none. NULL, and a warning, where that fails: all of the
- * below takes it for an agent that leaves nothing behind. */
+/* Maps the file, and makes it if there is none. Where that fails there is a warning, and the core is
+ * in memory that ends with this agent. NULL: not even that can be had. */
 struct resume *resume_open(const char *run_directory);
+/* The file or memory, from which the manager copies the core. It stays ours. */
+int resume_fd(const struct resume *resume);
 
 /* What the kernel was told last by the agent that was killed. */
 struct resume_lease {
@@ -37,10 +39,9 @@ _must_check_ const char *resume_begin(struct resume *resume, const struct core_c
 				      const struct durable_state *state, struct resume_lease *ret);
 /* After resume_begin() has returned NULL: the core of the killed agent. */
 struct core *resume_go_on(struct resume *resume);
-/* Moves `core` into the file, in the place of `former`, and returns where it is from now on.
+/* Moves `core` into the file, in the place of the former one, and returns where it is from now on.
  * `config`: the hash of its configuration. */
-struct core *resume_place(struct resume *resume, struct core *former, struct core *core,
-			  uint64_t config);
+struct core *resume_place(struct resume *resume, struct core *core, uint64_t config);
 /* This agent ends as if it was killed, for one of another build. To be called between two steps.
  * Returns if nothing could be left behind. */
 void resume_hand_over(struct resume *resume);
@@ -56,8 +57,8 @@ void resume_note_stopped(struct resume *resume, enum resume_stopped stopped);
 bool resume_was_stopped(const struct resume *resume);
 /* This agent ends by itself: nothing is left behind. */
 void resume_end(struct resume *resume);
-/* Frees `core` too. */
-struct resume *resume_free(struct resume *resume, struct core *core);
+/* The core goes with it. */
+struct resume *resume_free(struct resume *resume);
 
 /* Around each call that changes the core: who dies in between leaves nothing to go on with. */
 void resume_lock(struct resume *resume);

@@ -221,7 +221,7 @@ static int make_core(struct agent *agent, struct core_config *config,
 		log_err("the configuration cannot be used: %s", strerror(-r));
 		return r;
 	}
-	agent->host.core = resume_place(agent->resume, NULL, core, config->config_hash);
+	agent->host.core = resume_place(agent->resume, core, config->config_hash);
 	if (agent->stays_stopped) /* also if this start fails */
 		resume_note_stopped(agent->resume, RESUME_STOPS);
 	return agent->options->trace_path ? make_trace(agent, config, durable, now) : 0;
@@ -233,7 +233,6 @@ static int start_api(struct agent *agent)
 		.host = &agent->host,
 		.apply = agent->apply,
 		.fencing = agent->fencing,
-		.files = agent->files,
 		.lan = agent->lan,
 		.arbiters = agent->arbiters,
 		.reach = agent->reach,
@@ -257,9 +256,6 @@ static int make_parts(struct agent *agent)
 {
 	int r;
 
-	agent->api.facts = calloc(1, sizeof *agent->api.facts);
-	if (!agent->api.facts)
-		return -ENOMEM;
 	agent->records.store = agent->store;
 	agent->records.notify = agent->notify;
 	agent->records.lan = agent->lan;
@@ -382,6 +378,9 @@ static int begin(struct agent *agent, const struct durable_state *state)
 	config->config_generation = agent->apply->generation;
 	config->kernel = true; /* no core is resumed without the kernel path */
 	agent->resume = resume_open(agent->host.config->run_directory);
+	if (!agent->resume)
+		return -ENOMEM;
+	agent->api.core_fd = resume_fd(agent->resume);
 	agent->resumed = go_on(agent, config, state);
 	r = agent->resumed ? 0 : leftover_find(agent);
 	if (r >= 0)
@@ -544,13 +543,12 @@ struct agent *agent_free(struct agent *agent)
 	agent->records.replicate = replicate_free(agent->records.replicate);
 	agent->store = store_free(agent->store, STORE_WAIT_US);
 	agent->trace = trace_free(agent->trace);
-	agent->resume = resume_free(agent->resume, agent->host.core);
+	agent->resume = resume_free(agent->resume);
 	agent->notify = notify_free(agent->notify);
 	agent->apply = apply_free(agent->apply);
 	agent->files = files_free(agent->files);
 	sd_event_unref(agent->host.event);
 	warnings_done(&agent->warnings);
-	free(agent->api.facts);
 	queue_done(&agent->queue);
 	free(agent->actions);
 	free(agent->more_actions);

@@ -41,7 +41,7 @@ static void heard(const struct event_record *record, void *userdata)
 	struct event event = names_now(record, agent->host.config);
 
 	obstacles_note(&agent->obstacles, &event);
-	status_heard(&agent->api, &event, record);
+	board_heard(&agent->api, &event, record);
 }
 
 static void publish(struct host *host)
@@ -399,6 +399,5 @@ void step_settle(struct agent *agent)
 			    : self.mode == NODE_MODE_STOPPED ? RESUME_STOPPED
 							     : RESUME_STOPS);
 	publish(&agent->host);
-	commands_progress(&agent->api, now);
 	api_progress(&agent->api, now);
 }

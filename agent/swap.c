@@ -11,7 +11,6 @@
 #include "agent/peers/channel.h"
 #include "agent/peers/etcd.h"
 #include "agent/peers/sites.h"
-#include "agent/api/answer.h"
 #include "agent/fence/fence.h"
 #include "agent/resume.h"
 #include "agent/stage.h"
@@ -95,8 +94,8 @@ static void change_core(struct agent *agent, struct fresh *fresh)
 {
 	if (agent->trace)
 		trace_reconfigure(agent->trace, clock_boot(), fresh->core_config);
-	agent->host.core = resume_place(agent->resume, agent->host.core, TAKE_PTR(fresh->core),
-					fresh->core_config->config_hash);
+	agent->host.core =
+		resume_place(agent->resume, TAKE_PTR(fresh->core), fresh->core_config->config_hash);
 	queue_done(&agent->queue);
 	agent->queue = fresh->queue;
 	fresh->queue = (struct queue){0};
@@ -131,7 +130,6 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
 	agent->host.config = old;
 	ctl_config_changed(&agent->api);
 	obstacles_reload(&agent->obstacles);
-	answers_restart(&agent->api);
 	host_take_config(&agent->host, config);
 	resources_reload(agent->resources, config);
 	change_core(agent, &fresh);
@@ -146,7 +144,6 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
 	arbiters_reload(agent->arbiters);
 	fencing_reload(agent->fencing);
 	warnings_config(&agent->warnings, agent->apply->pending_report);
-	facts_collect(&agent->api, clock_boot());
 	roles_reload(&agent->roles, old);
 	return 0;
 }

@@ -49,20 +49,6 @@ int ctl_bytes_add(struct ctl_bytes *b, const void *data, size_t n, size_t max)
 	return 0;
 }
 
-int ctl_bytes_take(struct ctl_bytes *b, char *data, size_t n, size_t max)
-{
-	int r;
-
-	if (ctl_bytes_count(b) > 0 || n > max) {
-		r = ctl_bytes_add(b, data, n, max);
-		free(data);
-		return r;
-	}
-	free(b->data);
-	*b = (struct ctl_bytes){.data = data, .end = n, .size = n};
-	return 0;
-}
-
 void ctl_bytes_drop(struct ctl_bytes *b, size_t n)
 {
 	b->at += n;

@@ -33,8 +33,6 @@ struct ctl_bytes {
 
 /* -ENOBUFS if more than `max` bytes would be in it, -ENOMEM. */
 _must_check_ int ctl_bytes_add(struct ctl_bytes *b, const void *data, size_t n, size_t max);
-/* The same with an allocated buffer, which is taken over in any case, and copied if need be. */
-_must_check_ int ctl_bytes_take(struct ctl_bytes *b, char *data, size_t n, size_t max);
 void ctl_bytes_drop(struct ctl_bytes *b, size_t n);
 void ctl_bytes_done(struct ctl_bytes *b);
 /* Length of the first NUL-terminated message in it with its NUL, or 0 if there is none yet.

@@ -62,17 +62,6 @@ void ctl_reply(struct ctl_call *call, json_t *parameters)
 	call_end(call);
 }
 
-void ctl_reply_message(struct ctl_call *call, char *message, size_t n)
-{
-	struct ctl_session *session = call->session;
-
-	if (call->oneway)
-		free(message);
-	else if (ctl_bytes_take(&session->out, message, n, CTL_QUEUE_MAX) < 0)
-		session->overrun = true;
-	call_end(call);
-}
-
 void ctl_reply_error(struct ctl_call *call, const char *error, json_t *parameters)
 {
 	if (!parameters)

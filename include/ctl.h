@@ -82,12 +82,6 @@ struct ctl_server *ctl_server_free(struct ctl_server *server);
 
 /* The final reply; frees `call`. */
 void ctl_reply(struct ctl_call *call, json_t *parameters);
-/* As ctl_reply(), for a long reply, which would take long to copy: the whole message, `n`
- * allocated bytes that are taken over. It is CTL_REPLY_HEAD, a JSON object, and CTL_REPLY_TAIL
- * with its NUL. */
-#define CTL_REPLY_HEAD "{\"parameters\":"
-#define CTL_REPLY_TAIL "}"
-void ctl_reply_message(struct ctl_call *call, char *message, size_t n);
 /* `error`: "io.holdfast.Agent.NoSuchGroup" or an org.varlink.service one. Frees `call`. */
 void ctl_reply_error(struct ctl_call *call, const char *error, json_t *parameters);
 /* org.varlink.service.InvalidParameter, which names the parameter. Frees `call`. */

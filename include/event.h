@@ -34,6 +34,7 @@ enum event_id {
 	EVENT_STATE_LOST = 118,	       /* others know a later life of this node */
 	EVENT_NO_CGROUPS = 119,	       /* processes can escape their resource: why */
 	EVENT_CLOCK_SET = 120,	       /* the time of day, by an administrator or a program */
+	EVENT_MANAGER_ENDED = 121,     /* holdfast-manager; another one is started */
 	EVENT_PORT_HELD = 130,	       /* by another process: heartbeats need it */
 	EVENT_PORT_FREE = 131,
 	EVENT_ARBITER_SILENT = 132, /* it has not answered this node for a while */

@@ -2,7 +2,6 @@
 /* GetEvents: what the journal of this node has, and what comes. */
 #include "manage/question.h"
 
-#include "include/store.h"
 #include "report/names.h"
 
 #define LIMIT_DEFAULT 1000
@@ -21,9 +20,9 @@ static json_t *copy_events(const struct event_ring *ring, uint64_t at, uint64_t 
 }
 
 /* For ever. */
-static void follow(struct question *question, const struct event_ring *ring, uint64_t at)
+static _Noreturn void follow(const struct event_ring *ring, uint64_t at)
 {
-	reply_begin(question);
+	take_turn(LANE_ASIDE);
 	for (;;) {
 		uint64_t first = event_ring_first(ring), end;
 
@@ -31,22 +30,25 @@ static void follow(struct question *question, const struct event_ring *ring, uin
 		event_ring_wait(ring, at);
 		end = event_ring_end(ring);
 		end = end - at > PIECE ? at + PIECE : end;
-		reply_more(question, json_pack("{s:o}", "events", copy_events(ring, at, end)));
+		reply_more(json_pack("{s:o}", "events", copy_events(ring, at, end)));
 		at = end;
 	}
 }
 
 /* With `since` the first ones above that, else the newest. */
-static json_t *tell(struct question *question, const struct event_ring *ring, uint64_t limit)
+json_t *answer_events(struct question *q)
 {
-	const char *wrong = NULL;
-	uint64_t since = question_number(question, "since", UINT64_MAX, &wrong);
-	uint64_t before = question_number(question, "before", UINT64_MAX, &wrong);
+	const struct event_ring *ring = q->events;
+	uint64_t limit = given_number(q, "limit", LIMIT_DEFAULT);
+	uint64_t since = given_number(q, "since", UINT64_MAX);
+	uint64_t before = given_number(q, "before", UINT64_MAX);
 	uint64_t first = event_ring_first(ring), at = first, end = first;
-	bool follows = question_flag(question, "follow", &wrong), left_out;
+	bool follows = given_flag(q, "follow"), left_out;
 
-	if (wrong || (follows && (before != UINT64_MAX || !question->more)))
-		return reply_invalid(wrong ? wrong : question->more ? "before" : "follow");
+	if (follows && (before != UINT64_MAX || !q->more))
+		refuse_invalid(q->more ? "before" : "follow");
+	if (limit > LIMIT_MAX)
+		limit = LIMIT_MAX;
 	if (before > 0)
 		end = event_ring_above(ring, before - 1);
 	if (since != UINT64_MAX)
@@ -54,23 +56,9 @@ static json_t *tell(struct question *question, const struct event_ring *ring, ui
 	else if (end - first > limit)
 		at = end - limit;
 	if (follows)
-		follow(question, ring, at);
+		follow(ring, at);
 	left_out = since == UINT64_MAX ? at > first : end > at + limit;
 	if (end > at + limit)
 		end = at + limit;
-	return reply_with(json_pack("{s:o, s:b}", "events", copy_events(ring, at, end), "left_out",
-				    left_out));
-}
-
-json_t *answer_events(struct question *question)
-{
-	const struct event_ring *ring;
-	const char *wrong = NULL;
-	uint64_t limit = question_number(question, "limit", LIMIT_DEFAULT, &wrong);
-	int r = event_ring_open(question->events, &ring);
-
-	if (wrong)
-		return reply_invalid(wrong);
-	return r < 0 ? reply_unread(r)
-		     : tell(question, ring, limit < LIMIT_MAX ? limit : LIMIT_MAX);
+	return json_pack("{s:o, s:b}", "events", copy_events(ring, at, end), "left_out", left_out);
 }

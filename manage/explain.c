@@ -2,8 +2,6 @@
 /* Explain and GetFailovers: the stories that the events of all nodes tell. */
 #include "manage/question.h"
 
-#include "include/ctl.h"
-#include "include/status.h"
 #include "report/explain.h"
 #include "report/names.h"
 #include "util/clock.h"
@@ -12,8 +10,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-
-#define AGENT_US (10 * USEC_PER_SEC)
 
 /* ---- one numbering for all events ---- */
 
@@ -85,50 +81,24 @@ struct events {
 	struct event_record *told, *records;
 };
 
-static void events_free(struct events **events)
-{
-	if (!*events)
-		return;
-	free((*events)->told);
-	free((*events)->records);
-	free(*events);
-}
-
 /* All that there are, oldest first. */
-static int copy_records(const struct event_ring *ring, struct events *e, size_t *ret_n)
+static const struct events *events_take(const struct event_ring *ring)
 {
 	uint64_t at = event_ring_first(ring), end = event_ring_end(ring);
+	struct events *e = or_end(calloc(1, sizeof *e));
 	size_t n = 0;
 
-	e->told = calloc(end - at + 1, sizeof *e->told);
-	e->records = calloc(end - at + 1, sizeof *e->records);
-	if (!e->told || !e->records)
-		return -ENOMEM;
+	e->told = or_end(calloc(end - at + 1, sizeof *e->told));
+	e->records = or_end(calloc(end - at + 1, sizeof *e->records));
 	for (; at < end; at++)
 		n += event_ring_read(ring, at, &e->told[n]);
 	memcpy(e->records, e->told, n * sizeof *e->records);
-	*ret_n = n;
-	return 0;
-}
-
-static int events_take(int fd, struct events **ret)
-{
-	_cleanup_(events_free) struct events *e = calloc(1, sizeof *e);
-	const struct event_ring *ring;
-	size_t n;
-	int r = e ? event_ring_open(fd, &ring) : -ENOMEM;
-
-	if (r >= 0)
-		r = copy_records(ring, e, &n);
-	if (r < 0)
-		return r;
 	for (size_t i = n; i-- > 0;)
 		names_translate(&e->records[i], number_of, &e->numbering);
 	e->names = (struct event_names){.name = name_of, .userdata = &e->numbering};
 	e->source = (struct explain_source){
 		.records = e->records, .told = e->told, .n = n, .names = &e->names};
-	*ret = TAKE_PTR(e);
-	return 0;
+	return e;
 }
 
 /* ---- what holds up changes now ---- */
@@ -165,34 +135,20 @@ static void add_fencing(const struct events *events, const char *node, json_t *w
 	}
 }
 
-static void client_free(struct ctl_client **client)
+static json_t *waits_json(const struct question *q, const struct events *events)
 {
-	*client = ctl_client_free(*client);
-}
+	json_t *waits = json_array();
+	struct verdict verdict;
 
-/* Asks the agent, which refuses a `group` that there is not. NULL: *ret_refusal is the reply. */
-static json_t *ask_waits(const struct question *question, const struct events *events,
-			 json_t *group, json_t **ret_refusal)
-{
-	_cleanup_(client_free) struct ctl_client *client = NULL;
-	json_t *reply = NULL, *waits;
-	const json_t *node;
-	int r = ctl_client_connect(question->agent, &client);
+	verdict_waits(q->facts, &verdict);
+	for (size_t i = 0; i < verdict.n_reasons; i++)
+		(void)json_array_append_new(waits, status_text(verdict.reasons[i]));
+	for (uint8_t n = 0; n < q->facts->n_nodes; n++) {
+		const struct verdict_node *node = &q->facts->nodes[n];
 
-	if (r >= 0)
-		r = ctl_client_call(client, "GetWaits", json_pack("{s:O*}", "group", group),
-				    AGENT_US, &reply);
-	if (r == -EREMOTEIO)
-		*ret_refusal = reply_error(ctl_client_error(client),
-					   json_deep_copy(ctl_client_error_parameters(client)));
-	else if (r < 0)
-		*ret_refusal = reply_failed("holdfastd does not answer: %s", strerror(-r));
-	if (r < 0)
-		return NULL;
-	waits = json_incref(json_object_get(reply, "waits"));
-	field_each (node, reply, "fencing")
-		add_fencing(events, json_string_value(node), waits);
-	json_decref(reply);
+		if (node->fence_state != FENCE_IDLE && node->fence_state != FENCE_CONFIRMED)
+			add_fencing(events, node->name, waits);
+	}
 	return waits;
 }
 
@@ -235,14 +191,13 @@ static json_t *story_json(const struct events *events, const struct explain *sto
 			 "down_ms", ms_json(story->down_us), "up_ms", ms_json(story->up_us));
 }
 
-/* The story that is asked for: of any group if `group` is null. */
-static struct explain_query make_query(const struct events *events, json_t *group, json_t *number)
+/* The story that is asked for: of any group if none is named. */
+static struct explain_query make_query(const struct question *q, const struct events *events)
 {
 	const struct name_list groups = {(char(*)[NAME_SIZE])(uintptr_t)events->numbering.group,
 					 GROUPS_MAX};
-	const char *name = json_string_value(group);
-	struct explain_query query = {.group = UINT16_MAX,
-				      .number = (uint64_t)json_integer_value(number)};
+	const char *name = given_text(q, "group");
+	struct explain_query query = {.group = UINT16_MAX, .number = given_number(q, "number", 0)};
 
 	if (name) /* one that no event speaks of has no story */
 		query.group = *name ? find_name(&groups, name) : GROUPS_MAX;
@@ -251,45 +206,24 @@ static struct explain_query make_query(const struct events *events, json_t *grou
 	return query;
 }
 
-static json_t *tell(const struct question *question, const struct events *events, json_t *group,
-		    json_t *number)
+json_t *answer_explain(struct question *q)
 {
-	const struct explain_query query = make_query(events, group, number);
-	_cleanup_free_ struct explain *story = calloc(1, sizeof *story);
-	json_t *refusal = NULL, *waits;
-	int r = story ? explain(&events->source, &query, story) : -ENOMEM;
+	const struct events *events = events_take(q->events);
+	const struct explain_query query = make_query(q, events);
+	struct explain *story = or_end(calloc(1, sizeof *story));
+	int r = explain(&events->source, &query, story);
 
 	if (r == -ENOMEM)
-		return reply_failed("no memory");
+		return NULL;
 	if (r < 0 && query.number)
-		return reply_error(CTL_INTERFACE "NoSuchEvent",
-				   json_pack("{s:O}", "number", number));
-	/* A group that has been removed has a story, too. */
-	waits = ask_waits(question, events, r < 0 ? group : NULL, &refusal);
-	if (!waits)
-		return refusal;
+		refuse_as("NoSuchEvent", json_pack("{s:I}", "number", (json_int_t)query.number));
+	if (r < 0 && given(q, "group")) /* one that has been removed has a story, too */
+		(void)needed_object(q, "group", "group");
 	if (r < 0) { /* that is a story, too, and something may wait */
 		memset(story, 0, sizeof *story);
 		(void)snprintf(story->title, sizeof story->title, "there was no failover yet");
 	}
-	return reply_with(story_json(events, story, waits));
-}
-
-json_t *answer_explain(struct question *question)
-{
-	json_t *group = json_object_get(question->parameters, "group");
-	json_t *number = json_object_get(question->parameters, "number");
-	_cleanup_(events_free) struct events *events = NULL;
-	const char *wrong = NULL;
-	int r;
-
-	if (group && !json_is_null(group) && !json_is_string(group))
-		return reply_invalid("group");
-	(void)question_number(question, "number", 0, &wrong);
-	if (wrong)
-		return reply_invalid(wrong);
-	r = events_take(question->events, &events);
-	return r < 0 ? reply_unread(r) : tell(question, events, group, number);
+	return story_json(events, story, waits_json(q, events));
 }
 
 /* ---- GetFailovers ---- */
@@ -299,18 +233,12 @@ static json_t *known_us(int64_t us)
 	return us < 0 ? json_null() : json_integer(us);
 }
 
-json_t *answer_failovers(struct question *question)
+json_t *answer_failovers(struct question *q)
 {
-	_cleanup_(events_free) struct events *events = NULL;
-	_cleanup_free_ struct explain_row *rows = calloc(EXPLAIN_ROWS_MAX, sizeof *rows);
-	int r = rows ? events_take(question->events, &events) : -ENOMEM;
-	json_t *failovers;
-	size_t n;
+	struct explain_row *rows = or_end(calloc(EXPLAIN_ROWS_MAX, sizeof *rows));
+	size_t n = explain_list(&events_take(q->events)->source, rows);
+	json_t *failovers = json_array();
 
-	if (r < 0)
-		return reply_unread(r);
-	n = explain_list(&events->source, rows);
-	failovers = json_array();
 	for (const struct explain_row *row = rows; row < rows + n; row++)
 		(void)json_array_append_new(
 			failovers,
@@ -321,5 +249,5 @@ json_t *answer_failovers(struct question *question)
 				  "planned", row->planned, "took_us", known_us(row->took_us),
 				  "outage_us", known_us(row->outage_us), "title",
 				  status_text(row->title)));
-	return reply_with(json_pack("{s:o}", "failovers", failovers));
+	return json_pack("{s:o}", "failovers", failovers);
 }

@@ -1,55 +1,86 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast-manager: the command line. See holdfast-manager(8). */
+/* holdfast-manager(8), the process that lasts. It does no more than start one for each question, so
+ * that nothing in a question can harm it. */
 #include "manage/question.h"
 
+#include "util/capability.h"
 #include "util/file.h"
 #include "util/log.h"
 
-#include <getopt.h>
+#include <errno.h>
+#include <linux/capability.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sysexits.h>
 
-#define RUN_DIRECTORY "/run/holdfast"
+static const char usage[] = "holdfastd starts holdfast-manager, which has no options. "
+			    "See holdfast-manager(8).\n";
 
-static const char usage[] =
-	"Usage: holdfast-manager [--run-directory DIRECTORY]\n"
-	"\n"
-	"Answers for holdfastd what may take long. systemd starts it together with holdfastd.\n"
-	"\n"
-	"  -r, --run-directory DIRECTORY  as in holdfast.conf (default " RUN_DIRECTORY ")\n"
-	"  -V, --version                  print the version\n"
-	"  -h, --help                     print this\n";
+/* It stays root for the socket of holdfastd, and has to find that in anybody's folder. */
+static int confine(void)
+{
+	const uint64_t kept = CAPABILITY(CAP_DAC_READ_SEARCH);
+	int r = prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 ? -errno : capability_bound(kept);
+
+	return r < 0 ? r : capability_drop(kept);
+}
+
+/* holdfastd asks again if the line ends without a word, as it does if there is no process. */
+static void begin(struct question *q, const char *message, size_t n, struct file_parcel parcel)
+{
+	look_ahead(q);
+	if (n < sizeof(struct asking) || parcel.n == 0 || fork() != 0)
+		return;
+	(void)setsid(); /* it goes on if this process is ended */
+	(void)signal(SIGCHLD, SIG_DFL);
+	(void)dup2(STDERR_FILENO, STDIN_FILENO); /* the socket is the manager's alone */
+	memcpy(q, message, sizeof(struct asking));
+	q->parameters =
+		json_loadb(message + sizeof(struct asking), n - sizeof(struct asking), 0, NULL);
+	question_answer(q, parcel.fd[0], parcel.n > 1 ? parcel.fd[1] : -1);
+}
+
+static int serve(void)
+{
+	static char message[sizeof(struct asking) + 2 * CTL_MESSAGE_MAX];
+	struct question question = {0};
+	struct file_parcel parcel;
+	ssize_t n = file_receive(STDIN_FILENO, message, sizeof message, 0, &parcel);
+	int r = n < 0 ? -errno : parcel.n == MANAGER_MEMORIES ? confine() : -EBADMSG;
+
+	if (r >= 0)
+		r = look_open(&question, parcel.fd);
+	if (r < 0)
+		return r;
+	(void)signal(SIGCHLD, SIG_IGN);
+	if (write(STDIN_FILENO, "r", 1) < 0) /* ready */
+		return -errno;
+	while ((n = file_receive(STDIN_FILENO, message, sizeof message, 0, &parcel)) > 0) {
+		begin(&question, message, (size_t)n, parcel);
+		while (parcel.n > 0)
+			(void)close(parcel.fd[--parcel.n]);
+	}
+	return 0;
+}
 
 int main(int argc, char **argv)
 {
-	static const struct option options[] = {
-		{"run-directory", required_argument, NULL, 'r'},
-		{"version", no_argument, NULL, 'V'},
-		{"help", no_argument, NULL, 'h'},
-		{NULL, 0, NULL, 0},
-	};
-	const char *run_directory = RUN_DIRECTORY;
-	int option;
+	bool help = argc == 2 && strcmp(argv[1], "--help") == 0;
+	int r;
 
-	log_set_name("holdfast-manager");
-	if (file_open_standard() < 0)
-		return EXIT_FAILURE;
-	while ((option = getopt_long(argc, argv, "r:Vh", options, NULL)) >= 0) {
-		if (option == 'r') {
-			run_directory = optarg;
-			continue;
-		}
-		if (option == 'V')
-			(void)printf("holdfast-manager %s\n", HOLDFAST_VERSION);
-		else
-			(void)fputs(usage, option == 'h' ? stdout : stderr);
-		return option == '?' ? EX_USAGE : fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+	log_set_name(MANAGER_PROGRAM);
+	(void)prctl(PR_SET_NAME, MANAGER_PROGRAM); /* it may have been started by a descriptor */
+	if (argc == 2 && strcmp(argv[1], "--version") == 0)
+		return printf(MANAGER_PROGRAM " %s\n", HOLDFAST_VERSION) < 0;
+	r = argc > 1 ? -ENOTSOCK : serve();
+	if (r == -ENOTSOCK) {
+		(void)fputs(usage, help ? stdout : stderr);
+		return help ? EXIT_SUCCESS : EX_USAGE;
 	}
-	if (optind < argc) {
-		(void)fputs(usage, stderr);
-		return EX_USAGE;
-	}
-	log_err("cannot listen in %s: %s", run_directory, strerror(-manager_serve(run_directory)));
-	return EXIT_FAILURE;
+	if (r < 0)
+		log_err("cannot work for holdfastd: %s",
+			r == -EBADMSG ? "it is of another version" : strerror(-r));
+	return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }

@@ -2,70 +2,121 @@
 #ifndef HF_MANAGE_QUESTION_H
 #define HF_MANAGE_QUESTION_H
 
-/* A call of a client that the agent has handed over (docs/manager.md). Each is answered by a
- * process of its own, which may wait for whatever it needs. */
+/*
+ * A question is a call of a client, or an order of holdfastd, that holdfastd has handed over
+ * (docs/manager.md). Each has a process of its own, which works from top to bottom and may wait for
+ * whatever it needs. Nothing has to be freed, and a refusal ends the process.
+ */
 
-#include "util/cleanup.h"
+#include "include/board.h"
+#include "include/ctl.h"
+#include "include/manager.h"
+#include "include/status.h"
+#include "include/store.h"
+#include "report/verdict.h"
 
-#include <jansson.h>
-#include <stdbool.h>
-#include <stdint.h>
-
-struct config;
 struct question {
+	struct asking;
 	json_t *parameters; /* an object */
-	const char *agent;  /* the path of its socket */
-	bool more;	    /* the client takes many replies */
-	bool secrets;	    /* he may see all of the configuration, since he may change it */
-	int events;	    /* for event_ring_open() */
-	int config;	    /* the text of the configuration in force */
-	/* of reply.c */
-	int line, client; /* connections */
-	bool aside;
+	const struct event_ring *events;
+
+	/* The cluster at the moment `now`. All is replaced by the next look(): who keeps something
+	 * beyond that keeps its name or id. */
+	const struct config *config;
+	const char *text; /* `config` as it reads in its file */
+	const struct core *core;
+	const struct board *board;
+	struct verdict_facts *facts;
+	uint8_t self;
+	ha_time now;
 };
 
-/* Returns the whole reply, by one of those below. */
-typedef json_t *question_fn(struct question *question);
+/* Returns the parameters of the reply; NULL: there was no memory for them, or nobody waits. */
+typedef json_t *question_fn(struct question *q);
 
-/* Parameters that may be left out. *wrong: the name of one that is something else. */
-uint64_t question_number(const struct question *question, const char *name, uint64_t fallback,
-			 const char **wrong);
-bool question_flag(const struct question *question, const char *name, const char **wrong);
+/* ---- look.c, facts.c ---- */
 
-/* The configuration in force. NULL: *ret_refusal is the reply. */
-const struct config *question_config(const struct question *question, json_t **ret_refusal);
+/* Opens the memory of holdfastd. -EBADMSG: that is of another build; -errno. */
+_must_check_ int look_open(struct question *q, const int fds[static MANAGER_MEMORIES]);
+/* Reads the configuration if there is a new one, so that not each process has to. */
+void look_ahead(struct question *q);
+void look(struct question *q);
+/* Waits for a moment, and looks. */
+void look_later(struct question *q);
+void facts_collect(const struct question *q);
+/* What `node` said of its obstacle for `group`; with NODE_NONE: why the group failed last. NULL:
+ * not known. */
+const char *facts_obstacle(const struct question *q, uint16_t group, uint8_t node);
 
-json_t *reply_with(json_t *parameters);
-/* `error`: "io.holdfast.Agent.NoSuchEvent" and its like. */
-json_t *reply_error(const char *error, json_t *parameters);
-json_t *reply_invalid(const char *parameter);
-/* `answer`: a stable word. */
-json_t *reply_refused(const char *answer, const char *format, ...)
+/* ---- question.c: parameters. One of another type is refused; null is one that is left out ---- */
+
+const json_t *given(const struct question *q, const char *name);
+const char *given_text(const struct question *q, const char *name);
+const char *needed_text(const struct question *q, const char *name);
+uint64_t given_number(const struct question *q, const char *name, uint64_t fallback);
+bool given_flag(const struct question *q, const char *name);
+/* The index of the "group", "server" or "volume" that the parameter `name` names. */
+uint16_t needed_object(const struct question *q, const char *name, const char *kind);
+const struct volume_config *needed_volume(const struct question *q);
+
+/* Works on the question until it is answered. `client` -1: nobody waits. */
+_Noreturn void question_answer(struct question *q, int line, int client);
+
+/* ---- line.c: to holdfastd and to the client ---- */
+
+/* This process ends when holdfastd closes the line, whatever it does then. */
+void line_begin(int line, int client);
+/* Returns the answer of holdfastd, if this kind of word has one. */
+uint64_t line_say(struct word word);
+/* Waits for its turn in another lane. */
+void take_turn(enum lane lane);
+/* Begins a job (docs/volumes.md, H1), and returns its number. A refusal is its end from now on. */
+uint64_t job_begin(uint8_t kind, const char *object, uint32_t id, uint64_t value);
+/* `why` it has failed; "": it has succeeded. */
+void job_end(uint64_t number, const char *why);
+
+/* The last reply; the process may go on afterwards. `parameters` are taken over. */
+void reply(json_t *parameters);
+/* One of many replies. The process ends if the client does not take it. */
+void reply_more(json_t *parameters);
+
+/* `answer`: a stable word; the rest is a sentence. */
+_Noreturn void refuse(const char *answer, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
-#define reply_failed(...) reply_refused("failed", __VA_ARGS__)
-json_t *reply_unread(int r); /* event_ring_open() has failed */
+/* `error`: "NoSuchEvent" and its like. */
+_Noreturn void refuse_as(const char *error, json_t *parameters);
+_Noreturn void refuse_invalid(const char *parameter);
+_Noreturn void refuse_no_such(const char *kind, const char *name);
+/* Returns `memory`. If that is NULL this process ends, and holdfastd asks again. */
+void *or_end(void *memory);
 
-/* For question.c. The agent says no more, and closes the connection if the client has gone: SIGIO
- * ends this process then, whatever it does. */
-void question_end_with_client(const struct question *question);
-/* False: it cannot be written. */
-bool reply_last(struct question *question, json_t *reply);
+/* ---- the answers, by file ---- */
 
-/* Many replies: first this, and then each. They may go on for ever: the process ends with the
- * client. */
-void reply_begin(struct question *question);
-void reply_more(struct question *question, json_t *parameters);
+/* status.c */
+question_fn answer_status, answer_ratio;
+json_t *status_nodes(const struct config *config, node_mask nodes);
 
-/* events.c, settings.c, snapshots.c, explain.c */
-question_fn answer_events, answer_config, answer_settings, answer_snapshots;
+/* objects.c: a row of the status each */
+typedef json_t *status_row(const struct question *q, size_t index);
+status_row status_server, status_group, status_resource, status_monitor, status_exclusion;
+
+/* fencing.c */
+question_fn answer_fence_status;
+json_t *status_fencing(const struct question *q);
+/* What the core tells, without an order that has nothing to do any more: one that has failed is
+ * remembered for a while after its target was heard again or proven off. */
+void fence_look(const struct question *q, uint8_t target, struct core_fence_info *ret);
+/* Over all members that check the target: ERROR if none of them could fence it; UNKNOWN if there are
+ * devices that nobody checks. */
+enum fence_check fence_check_now(const struct question *q, uint8_t target,
+				 const struct core_fence_info *info);
+
+/* volumes.c, snapshots.c */
+question_fn answer_volume_list, answer_snapshots;
+status_row status_volume, status_database;
+
+/* command.c, events.c, settings.c, explain.c */
+question_fn answer_command, answer_events, answer_config, answer_settings;
 question_fn answer_explain, answer_failovers;
-
-/* Takes the question that comes by `line`, a connection with the agent, and answers it. Returns the
- * exit code of this process. */
-int question_answer(int line);
-
-#define QUESTIONS_MAX 4 /* at a time */
-/* Listens in this folder, and has all questions answered. Returns -errno if that cannot be done. */
-int manager_serve(const char *run_directory);
 
 #endif

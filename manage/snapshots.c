@@ -2,11 +2,6 @@
 /* VolumeSnapshots: each node tells of its own copies, and is asked for them (docs/volumes.md). */
 #include "manage/question.h"
 
-#include "include/config.h"
-#include "include/ctl.h"
-#include "include/status.h"
-#include "util/clock.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +9,6 @@
 #define ASK_US (5 * USEC_PER_SEC) /* for what an agent answers from memory */
 
 struct listing {
-	struct question *question;
 	const struct config *config;
 	const char *volume; /* NULL: all */
 	json_t *found;	    /* "7/monday": the snapshot, with all nodes that have it */
@@ -42,20 +36,45 @@ static void add_found(json_t *found, json_t *snapshot)
 		(void)json_object_set(found, key, snapshot);
 }
 
-/* NULL: it does not answer. */
-static json_t *ask(const struct listing *l, const char *node, const char *method,
-		   json_t *parameters)
+/* Those of the copies on this node. */
+static json_t *list_own(const struct question *q)
+{
+	json_t *list = json_array();
+
+	for (uint8_t i = 0; i < q->config->n_volumes; i++) {
+		const struct volume_config *volume = &q->config->volumes[i];
+		const struct board_volume *here = &q->board->volumes[i];
+
+		for (size_t k = 0; volume->thin && !volume->purged_s && k < here->n_snapshots;
+		     k++) {
+			const struct volume_snapshot *s = &here->snapshots[k];
+
+			(void)json_array_append_new(
+				list,
+				json_pack("{s:s, s:I, s:s, s:I, s:I, s:[s]}", "volume",
+					  volume->name, "id", (json_int_t)s->id, "name", s->name,
+					  "created_wall_us", (json_int_t)s->created_wall_us,
+					  "bytes", (json_int_t)s->bytes, "servers",
+					  q->config->nodes[q->self].name));
+		}
+	}
+	return json_pack("{s:o, s:[]}", "snapshots", list, "missing");
+}
+
+/* The same of any node; NULL: it does not answer. */
+static json_t *list_of(const struct question *q, uint8_t node)
 {
 	char error[CTL_HOST_ERROR_SIZE];
 	struct ctl_client *client = NULL;
-	const char *path = l->question->agent;
 	json_t *reply = NULL;
-	int r = node ? ctl_client_connect_host(path, node, error, &client)
-		     : ctl_client_connect(path, &client);
 
-	if (r < 0)
-		json_decref(parameters);
-	else if (ctl_client_call(client, method, parameters, ASK_US, &reply) < 0)
+	if (node == q->self)
+		return list_own(q);
+	if (!q->facts->nodes[node].member ||
+	    ctl_client_connect_host(q->config->socket_path, q->config->nodes[node].name, error,
+				    &client) < 0 ||
+	    ctl_client_call(client, "VolumeSnapshots", json_pack("{s:b}", "own", 1), ASK_US,
+			    &reply) < 0)
 		reply = NULL;
 	(void)ctl_client_free(client);
 	return reply;
@@ -79,75 +98,46 @@ static node_mask who_knows(const struct listing *l)
 	return mask;
 }
 
-static void take_from(struct listing *l, uint8_t n, const json_t *status)
+static void take_from(struct listing *l, uint8_t node, json_t *reply)
 {
-	const char *node = l->config->nodes[n].name;
-	bool self = field_is(status, "self", node);
-	json_t *reply = NULL;
-	const json_t *snapshot;
+	json_t *snapshot;
 
-	if (self || names_have(field_array(field_object(status, "view"), "members"), node))
-		reply = ask(l, self ? NULL : node, "VolumeSnapshots", json_pack("{s:b}", "own", 1));
 	if (!reply)
-		l->missing |= node_bit(n);
+		l->missing |= node_bit(node);
 	field_each (snapshot, reply, "snapshots")
 		if (!l->volume || field_is(snapshot, "volume", l->volume))
-			add_found(l->found, (json_t *)(uintptr_t)snapshot);
-	json_decref(reply);
+			add_found(l->found, snapshot);
 }
 
-/* "There are none" would be a guess. NULL: each volume has a copy that was asked. */
-static json_t *refuse_unknown(const struct listing *l)
+/* Without a copy that was asked, "there are none" would be a guess. */
+static void check_known(const struct listing *l, const struct volume_config *volume)
 {
-	for (uint8_t i = 0; i < l->config->n_volumes; i++) {
-		const struct volume_config *volume = &l->config->volumes[i];
-		bool known = !is_asked_for(l, volume);
-
-		for (uint8_t k = 0; k < volume->n_nodes; k++)
-			known |= !node_mask_has(l->missing, volume->nodes[k]);
-		if (!known)
-			return reply_refused("target-down",
-					     "no node with a copy of volume %s can be reached, so "
-					     "its snapshots are not known",
-					     volume->name);
-	}
-	return NULL;
+	for (uint8_t k = 0; k < volume->n_nodes; k++)
+		if (!node_mask_has(l->missing, volume->nodes[k]))
+			return;
+	refuse("target-down",
+	       "no node with a copy of volume %s can be reached, so its snapshots are not known",
+	       volume->name);
 }
 
-static json_t *make_reply(const struct listing *l)
+json_t *answer_snapshots(struct question *q)
 {
-	json_t *list = json_array(), *missing = json_array(), *snapshot;
+	struct listing l = {.config = q->config, .found = json_object()};
+	json_t *list = json_array(), *snapshot;
 	const char *key;
 	unsigned int n;
 
-	json_object_foreach (l->found, key, snapshot)
-		(void)json_array_append(list, snapshot);
-	node_mask_for_each (n, l->missing)
-		(void)json_array_append_new(missing, json_string(l->config->nodes[n].name));
-	return reply_with(json_pack("{s:o, s:o}", "snapshots", list, "missing", missing));
-}
-
-json_t *answer_snapshots(struct question *question)
-{
-	json_t *name = json_object_get(question->parameters, "volume"), *refusal = NULL, *status;
-	struct listing l = {.question = question,
-			    .config = question_config(question, &refusal),
-			    .volume = json_string_value(name),
-			    .found = json_object()};
-	unsigned int n;
-
-	if (!l.config)
-		return refusal;
-	if (name && !json_is_null(name) && !l.volume)
-		return reply_invalid("volume");
-	if (l.volume && config_find_volume(l.config, l.volume) < 0)
-		return reply_error(CTL_INTERFACE "NoSuchVolume",
-				   json_pack("{s:O}", "volume", name));
-	if (l.volume) /* it may have been named by its id */
-		l.volume = l.config->volumes[config_find_volume(l.config, l.volume)].name;
-	status = ask(&l, NULL, "GetStatus", json_pack("{s:[]}", "lists"));
+	if (given_flag(q, "own"))
+		return list_own(q);
+	if (given(q, "volume"))
+		l.volume = needed_volume(q)->name;
 	node_mask_for_each (n, who_knows(&l))
-		take_from(&l, (uint8_t)n, json_object_get(status, "status"));
-	refusal = refuse_unknown(&l);
-	return refusal ? refusal : make_reply(&l);
+		take_from(&l, (uint8_t)n, list_of(q, (uint8_t)n));
+	for (uint8_t i = 0; i < q->config->n_volumes; i++)
+		if (is_asked_for(&l, &q->config->volumes[i]))
+			check_known(&l, &q->config->volumes[i]);
+	json_object_foreach (l.found, key, snapshot)
+		(void)json_array_append(list, snapshot);
+	return json_pack("{s:o, s:o}", "snapshots", list, "missing",
+			 status_nodes(q->config, l.missing));
 }

@@ -81,7 +81,6 @@ systemd-sysusers holdfast-rest.conf || :
 
 %files
 %dir /etc/holdfast
-%{_unitdir}/holdfast-manager.service
 %{_unitdir}/holdfast-drill.*
 %{_unitdir}/holdfast-notify.service
 %{_unitdir}/holdfast-reboot.*

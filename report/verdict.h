@@ -9,6 +9,7 @@
 
 #include "include/core.h"
 #include "include/hb.h"
+#include "include/pairs.h"
 
 #include <netinet/in.h>
 
@@ -99,24 +100,6 @@ struct verdict_monitor {
 	uint8_t gate;	/* enum gate */
 	uint16_t group; /* that it is for; UINT16_MAX: none */
 	node_mask in_error, suspended, failing;
-};
-
-/* Of a volume and one at another site (docs/volumes.md, "States of a pair"). */
-enum pair_state {
-	PAIR_STATE_NONE, /* it has none, or nobody knows */
-	PAIR_STATE_WAITING,
-	PAIR_STATE_COPYING,
-	PAIR_STATE_ACTIVE,
-	PAIR_STATE_IDLE,
-	PAIR_STATE_PAUSED,
-	PAIR_STATE_CUT,
-	PAIR_STATE_SLOW,
-	PAIR_STATE_FULL,
-	PAIR_STATE_SWITCHING,
-	PAIR_STATE_TAKEN_OVER,
-	PAIR_STATE_SPLIT,
-	PAIR_STATE_BROKEN,
-	PAIR_STATE_COUNT_
 };
 
 struct verdict_volume {

@@ -46,7 +46,7 @@ _must_check_ int file_replace(const char *path, const char *text, size_t n);
 /* Descriptors that go along with a message of a local socket. */
 struct file_parcel {
 	unsigned int n;
-	int fd[2];
+	int fd[3];
 };
 /* Never waits. The descriptors stay ours, too. -errno. */
 _must_check_ int file_send(int socket, const void *data, size_t n, struct file_parcel parcel);

@@ -66,6 +66,11 @@ struct notify *notify_free(struct notify *notify)
 	return NULL;
 }
 
+bool notify_is_heard(const struct notify *notify)
+{
+	return notify->manager >= 0;
+}
+
 void notify_manager(struct notify *notify, const char *format, ...)
 {
 	char text[MANAGER_TEXT_SIZE];

@@ -10,6 +10,7 @@
 
 #include "util/cleanup.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct notify;
@@ -21,6 +22,9 @@ struct notify *notify_free(struct notify *notify);
 /* To the service manager: "READY=1", "STATUS=..." lines. */
 void notify_manager(struct notify *notify, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
+
+/* There is a service manager that hears it. */
+bool notify_is_heard(const struct notify *notify);
 
 /* As notify_manager(), with a descriptor, which stays ours. */
 void notify_manager_fd(struct notify *notify, const char *text, int fd);

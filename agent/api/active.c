@@ -4,9 +4,7 @@
  * two tell each other. Both kinds of orders are decided at the active site: whoever is asked at the
  * other one hands them over.
  */
-#include "agent/api/command.h"
-#include "agent/api/pair.h"
-#include "agent/api/site.h"
+#include "agent/api/internal.h"
 
 #include "util/clock.h"
 #include "util/parse.h"
@@ -18,6 +16,7 @@
 
 #define VALID_US      USEC_PER_SEC /* of an answer that nothing limits */
 #define HEARD_US      SITE_SILENT_US
+#define ASK_US	      (20 * USEC_PER_SEC) /* for the other site to answer */
 #define TALK_MS	      1000
 #define PLEDGE_MAX_US (3600 * USEC_PER_SEC) /* longer is none */
 
@@ -141,7 +140,38 @@ void active_heard(struct api *api, const struct site_config *site, const json_t 
 	api->host->turn(api->host);
 }
 
-/* ---- an order that the other site has to decide (role_order.c) ---- */
+/* ---- an order that the other site has to decide (rule Z9) ---- */
+
+static void ask_other_site(struct api *api, struct role_order order)
+{
+	if (api->role_order.call) {
+		ctl_refuse(order.call, answer_code_to_string(ANSWER_BUSY),
+			   "another command about the sites is under way on this node");
+		return;
+	}
+	order.until = ha_time_add(clock_boot(), ASK_US);
+	api->role_order = order;
+}
+
+static struct role_order end_asking(struct api *api)
+{
+	struct role_order order = api->role_order;
+
+	api->role_order = (struct role_order){.call = NULL};
+	return order;
+}
+
+bool active_pass_on(struct api *api, struct ctl_call *call, const struct command *command)
+{
+	struct core_site_info info;
+
+	core_site_info(api->host->core, clock_boot(), &info);
+	if (command->code != ANSWER_TARGET_UP || command->kind != REQUEST_SITE_PROMOTE ||
+	    info.heard_us >= HEARD_US)
+		return false;
+	ask_other_site(api, (struct role_order){.call = call, .wait = command->wait});
+	return true;
+}
 
 json_t *active_say(struct api *api, const struct site_config *site)
 {
@@ -157,15 +187,15 @@ bool active_answered(struct api *api, const struct site_config *site, const json
 {
 	const json_t *heard = json_object_get(parameters, "heard");
 	const char *error = json_string_value(json_object_get(heard, "error"));
-	const struct command command = {.kind = REQUEST_SITE_PROMOTE, .target = NODE_NONE};
-	json_t *own = json_incref(api->role_order.parameters);
+	const struct command command = {.kind = REQUEST_SITE_PROMOTE,
+					.target = NODE_NONE,
+					.code = ANSWER_ACCEPTED,
+					.wait = api->role_order.wait};
 	struct ctl_call *call;
 
-	if (!api->role_order.said || site != config_partner(api->host->config)) {
-		json_decref(own);
+	if (!api->role_order.said || site != config_partner(api->host->config))
 		return false;
-	}
-	call = role_order_end(api);
+	call = end_asking(api).call;
 	if (!heard)
 		ctl_refuse(
 			call, answer_code_to_string(ANSWER_TIMEOUT),
@@ -174,8 +204,7 @@ bool active_answered(struct api *api, const struct site_config *site, const json
 	else if (error)
 		ctl_reply_error(call, error, json_copy(json_object_get(heard, "parameters")));
 	else
-		command_follow(api, call, own, command);
-	json_decref(own);
+		command_tell(api, call, &command);
 	return true;
 }
 
@@ -204,19 +233,18 @@ static void lead_volumes(struct api *api, ha_time now)
 /* The other site was lost just before it was asked: who accepted data loss need not repeat it. */
 static void give_up_asking(struct api *api)
 {
-	json_t *parameters = json_incref(api->role_order.parameters);
-	struct ctl_call *call = role_order_end(api);
+	struct role_order order = end_asking(api);
 
-	if (json_is_true(json_object_get(parameters, "accept_data_loss")))
-		command_enter(api, call, parameters,
+	if (order.accepts_loss)
+		command_enter(api, order.call,
 			      (struct command){.kind = REQUEST_SITE_PROMOTE,
 					       .target = NODE_NONE,
 					       .group = UINT16_MAX,
-					       .force = true});
+					       .force = true,
+					       .wait = order.wait});
 	else
-		ctl_refuse(call, answer_code_to_string(ANSWER_TARGET_DOWN),
+		ctl_refuse(order.call, answer_code_to_string(ANSWER_TARGET_DOWN),
 			   "the other site does not answer. Check: holdfast site list");
-	json_decref(parameters);
 }
 
 void active_progress(struct api *api, ha_time now)
@@ -237,7 +265,7 @@ bool active_gone(struct api *api, const struct ctl_call *call)
 	}
 	if (api->role_order.call != call)
 		return false;
-	(void)role_order_end(api);
+	(void)end_asking(api);
 	return true;
 }
 
@@ -257,9 +285,11 @@ void ctl_site_order(struct ctl_call *call, json_t *parameters, void *userdata)
 	bool toggle = strcmp(method, "SiteSwitch") == 0,
 	     promote = strcmp(method, "SitePromote") == 0;
 	struct core_site_info info;
+	uint32_t newest;
 	bool force;
 
-	if (!ctl_get_flag(call, parameters, "accept_data_loss", &force))
+	if (!ctl_get_flag(call, parameters, "accept_data_loss", &force) ||
+	    !ctl_get_flag(call, parameters, "wait", &command.wait))
 		return;
 	if (!config_partner(host->config)) {
 		ctl_refuse(call, answer_code_to_string(ANSWER_NO_TARGET),
@@ -273,14 +303,15 @@ void ctl_site_order(struct ctl_call *call, json_t *parameters, void *userdata)
 	command.force = promote && force;
 	if (toggle) /* of two at the same moment one is refused (rule Z9) */
 		command.value = core_newest(host->core, (const struct request *)&command);
+	newest = info.word.term > info.term ? info.word.term : info.term;
 	if (promote && info.role == SITE_PASSIVE && info.heard_us < HEARD_US &&
 	    (info.term || info.word.role != SITE_PASSIVE))
-		role_order_ask(api, call, parameters,
-			       !toggle			    ? 0
-			       : info.word.term > info.term ? info.word.term
-							    : info.term);
+		ask_other_site(api, (struct role_order){.call = call,
+							.wait = command.wait,
+							.accepts_loss = force,
+							.term = toggle ? newest : 0});
 	else
-		command_enter(api, call, parameters, command);
+		command_enter(api, call, command);
 }
 
 void ctl_peer_demote(struct ctl_call *call, json_t *parameters, void *userdata)
@@ -302,7 +333,7 @@ void ctl_peer_demote(struct ctl_call *call, json_t *parameters, void *userdata)
 		return;
 	}
 	command.value = core_newest(api->host->core, (const struct request *)&command);
-	command_enter(api, call, parameters, command);
+	command_enter(api, call, command);
 }
 
 /* ---- SiteFailover ---- */

@@ -4,7 +4,7 @@
 #include "agent/apply/apply.h"
 #include "include/config.h"
 #include "include/deciders.h"
-#include "agent/api/command.h"
+#include "agent/api/internal.h"
 #include "agent/files/files.h"
 
 #include "util/clock.h"
@@ -408,7 +408,7 @@ void ctl_config_commit(struct ctl_call *call, json_t *parameters, void *userdata
 	}
 	if (!all_can_take(api, call, leave) || !may_change_arbiter(api, call))
 		return;
-	command_enter(api, call, parameters,
+	command_enter(api, call,
 		      (struct command){.kind = REQUEST_CONFIG,
 				       .target = NODE_NONE,
 				       .group = UINT16_MAX,
@@ -419,8 +419,7 @@ void ctl_config_commit(struct ctl_call *call, json_t *parameters, void *userdata
 bool ctl_config_is_awaited(const struct api *api)
 {
 	for (size_t i = 0; i < COMMANDS_MAX; i++)
-		if (api->commands.command[i].call &&
-		    api->commands.command[i].kind == REQUEST_CONFIG)
+		if (api->entered[i].call && api->entered[i].command.kind == REQUEST_CONFIG)
 			return true;
 	return false;
 }

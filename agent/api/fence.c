@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The methods of fencing: what is shown is in fence_status.c, what is done in agent/fence/. Here
- * clients that wait are joined to the orders that they gave. */
-#include "agent/api/command.h"
-#include "agent/api/fence.h"
+/* Fencing by hand: clients that wait are joined to the orders that they gave, which agent/fence/
+ * carries out. And what was done. */
+#include "agent/api/internal.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
@@ -26,13 +26,23 @@ bool ctl_fence_gone(struct api *api, const struct ctl_call *call)
 
 /* ---- orders ---- */
 
+static json_t *step_json(const struct fence_step *step)
+{
+	char device[2 * NAME_SIZE + 1];
+
+	(void)snprintf(device, sizeof device, "%s%s%s", step->device, *step->plug ? ":" : "",
+		       step->plug);
+	return json_pack("{s:i, s:o, s:s, s:b, s:I, s:o}", "level", step->level + 1, "device",
+			 status_text(device), "step", step->step, "ok", step->ok, "took_us",
+			 (json_int_t)step->took_us, "text", status_text(step->text));
+}
+
 static void on_step(const struct fence_step *step, void *userdata)
 {
 	const struct fence_client *w = userdata;
 
 	if (ctl_call_wants_more(w->call)) /* false: gone, and call_gone() follows */
-		(void)ctl_reply_more(w->call,
-				     json_pack("{s:o}", "step", ctl_fence_step_json(step)));
+		(void)ctl_reply_more(w->call, json_pack("{s:o}", "step", step_json(step)));
 }
 
 static void on_end(const struct fence_end *end, void *userdata)
@@ -104,6 +114,39 @@ void ctl_fence_order(struct ctl_call *call, json_t *parameters, void *userdata)
 
 /* ---- what was done ---- */
 
+static json_t *order_json(const struct fence_record *r)
+{
+	json_t *steps = json_array();
+
+	for (unsigned int i = 0; i < r->n_steps; i++) {
+		struct fence_step step = r->steps[i];
+
+		step.level = r->level;
+		(void)json_array_append_new(steps, step_json(&step));
+	}
+	return json_pack("{s:I, s:s, s:s, s:i, s:s, s:o, s:b, s:s, s:I, s:o, s:o}", "wall_us",
+			 (json_int_t)r->wall_us, "server", r->target, "order",
+			 fence_verb_to_string(r->verb), "level", r->level + 1, "by", r->by, "uid",
+			 r->uid == (uid_t)-1 ? json_null() : json_integer((json_int_t)r->uid), "ok",
+			 r->ok, "power",
+			 fence_power_word_to_string((enum fence_power_word)r->power), "took_us",
+			 (json_int_t)r->took_us, "text", status_text(r->text), "steps", steps);
+}
+
+/* About one node, or with NODE_NONE about any. */
+static json_t *orders_json(const struct api *api, uint8_t target, size_t max)
+{
+	const char *name = names_node(api->host->config, target);
+	json_t *orders = json_array();
+	const struct fence_record *r;
+
+	for (size_t i = 0; (r = fencing_record(api->fencing, i)) && json_array_size(orders) < max;
+	     i++)
+		if (!name || strcmp(r->target, name) == 0)
+			(void)json_array_append_new(orders, order_json(r));
+	return orders;
+}
+
 void ctl_fence_history(struct ctl_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
@@ -113,5 +156,5 @@ void ctl_fence_history(struct ctl_call *call, json_t *parameters, void *userdata
 	if (ctl_get_number(call, parameters, "limit", HISTORY_LIMIT, &max) &&
 	    ctl_get_place(api->host->config, call, parameters, &target))
 		ctl_reply_checked(call,
-				  json_pack("{s:o}", "orders", ctl_fence_orders(api, target, max)));
+				  json_pack("{s:o}", "orders", orders_json(api, target, max)));
 }

@@ -6,31 +6,18 @@
 
 #include "include/core.h"
 #include "include/ctl.h"
-#include "include/site.h"
+#include "include/manager.h"
+#include "include/pairs.h"
 
 /* ---- command.c ---- */
 
 #define COMMANDS_MAX 32
-#define COMMAND_TEXT 160
 
-struct command {
-	struct request;
-	struct ctl_call *call; /* NULL: a free place, or the client has gone */
+/* A command that the core has not answered yet. */
+struct entered {
+	struct command command;
+	struct ctl_call *call; /* NULL: the client has gone */
 	uint64_t token;	       /* 0: a free place */
-	uint8_t from;	       /* where the group was */
-	bool wait;
-	bool accepted; /* and is being followed */
-	ha_time accepted_at;
-	uint8_t code;		     /* enum answer_code */
-	char name[NAME_SIZE + 24];   /* what it is about: "group web", "the cluster" */
-	ha_time stuck_since;	     /* a start has failed and nothing is going on; zero: not so */
-	char progress[COMMAND_TEXT]; /* told last */
-};
-
-struct commands {
-	uint64_t last_token;
-	ha_time looked_at;
-	struct command command[COMMANDS_MAX];
 };
 
 /* ---- trial.c ---- */
@@ -81,24 +68,6 @@ struct fence_client {
 
 /* ---- pair*.c ---- */
 
-/* What another site tells of a pair of volumes. */
-struct pair_told {
-	char uuid[SITE_UUID_SIZE];
-	char name[NAME_SIZE]; /* of the volume there */
-	uint32_t id;
-	uint64_t bytes;
-	uint8_t mode; /* enum pair_mode */
-	bool wait_when_cut;
-	uint64_t changes; /* of `mode` and `wait_when_cut` */
-	bool paused;	  /* there */
-	bool waiting;	  /* its key is not used yet */
-	bool serves;	  /* it is in use there */
-	struct pair_term term;
-	char refresh[NAME_SIZE], kept[NAME_SIZE]; /* as in struct pair_config; "": none */
-	/* of the node that has the volume; 0: not known */
-	uint64_t complete_us, behind; /* there is everything up to then; bytes missing */
-};
-
 /* What is known of a pair beside the configuration. */
 struct pair_live {
 	uint32_t id;			/* of the volume here; 0: free */
@@ -120,34 +89,7 @@ struct pair_live {
 	uint8_t other;	      /* which one */
 };
 
-/* A client that uses the key of a volume, until its site has told of it. */
-#define PAIRINGS_MAX 8
-struct pairing {
-	struct ctl_call *call; /* NULL: free */
-	json_t *parameters;
-	ha_time until;
-};
-
 /* ---- site.c ---- */
-
-#define SITE_QUESTION_SIZE 64
-
-/* What this node hears of another cluster. */
-struct site_heard {
-	uint32_t id; /* of the site; 0: free */
-	ha_time at;  /* HA_TIME_ZERO: never */
-	uint64_t latency_us;
-	char version[16];
-	char problem[256]; /* why it cannot be reached */
-	bool unknown;	   /* it answers, but does not know us */
-	bool connected;	   /* by the newest event */
-	ha_time change_at; /* when it may change what the configuration says of it */
-	ha_time pairs_at;  /* when it has told of its pairs with us; ZERO: never */
-	uint8_t n_pairs;
-	char question[SITE_QUESTION_SIZE]; /* it needs our word: to be answered; "": no (Z12) */
-	bool strange; /* a pair was not understood: the site may have another version */
-	struct pair_told pairs[VOLUMES_MAX];
-};
 
 /* A client that uses the key of another cluster. */
 struct site_pairing {
@@ -162,7 +104,7 @@ struct site_pairing {
 /* A client that wants this site to be active: the other one is asked to give that away. */
 struct role_order {
 	struct ctl_call *call; /* NULL: there is none */
-	json_t *parameters;
+	bool wait, accepts_loss;
 	uint32_t term; /* of the role that it is to change; 0: of any */
 	bool said;
 	ha_time until;

@@ -1,214 +1,539 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Calls that holdfast-manager answers (docs/manager.md): it gets the call and the connection of its
- * client. This loop only hears when it has replied, or has ended. */
+/*
+ * Keeps holdfast-manager running, and hands it questions (docs/manager.md). The process of a
+ * question replies to the client itself. This loop gives out turns, and asks again if that process
+ * ends before it has done anything.
+ */
 #include "agent/api/internal.h"
-#include "include/manager.h"
+#include "agent/peers/companion.h"
 #include "util/clock.h"
 #include "util/file.h"
+#include "util/log.h"
+#include "util/program.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/queue.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
-#define LOOK_US	  USEC_PER_SEC
-#define SILENT_US (5 * USEC_PER_SEC) /* for all that it is asked now */
+#define PAUSE_FIRST_US (10 * USEC_PER_MSEC)
+#define PAUSE_MAX_US   (500 * USEC_PER_MSEC)
+#define TAKE_US	       (500 * USEC_PER_MSEC) /* for a manager that runs to take a question */
+#define SILENCE_US     (20 * USEC_PER_SEC)
+#define AGAIN_US       (20 * USEC_PER_MSEC) /* while its socket is full */
+#define SAY_US	       (60 * USEC_PER_SEC)  /* between two events about its end */
+#define TRIES	       6
+#define ORDERS_MAX     32 /* of clients: they go on without them */
 
-/* The first %s is "run" or "respond", the second this node. */
-#define MISSING                                                                     \
-	"events and settings cannot be shown: holdfast-manager does not %s on %s. " \
-	"To start it again there: systemctl restart holdfast-manager"
-
-struct asked {
-	struct asked *next;
-	struct api *api;
-	struct ctl_call *call;
-	int line; /* with the manager */
-	sd_event_source *source;
-	bool replying; /* the client may have got a part */
-	ha_time at;
+/* How many work in a lane at a time, and for how long each may be silent; 0: there is no limit. */
+static const struct {
+	unsigned int width;
+	uint64_t silence_us;
+} lanes[LANE_COUNT_] = {
+	[LANE_ADMIN] = {4, SILENCE_US},		 [LANE_SHORT] = {4, SILENCE_US},
+	[LANE_LONG] = {4, SILENCE_US},		 [LANE_ORDER] = {0, SILENCE_US},
+	[LANE_CHANGE] = {1, 200 * USEC_PER_SEC}, [LANE_STEPS] = {1, 60 * USEC_PER_SEC},
+	[LANE_ROUND] = {1, SILENCE_US},
 };
 
-static void forget(struct asked *asked)
-{
-	struct asked **at = &asked->api->asked;
+struct asked {
+	struct asking;
+	json_t *parameters;
+	struct manager *manager;
+	struct ctl_call *call; /* NULL: nobody waits for a reply */
+	bool order;	       /* it goes on without its client */
+	bool waits;	       /* for its turn in `lane` */
+	uint8_t first_lane, tries;
 
-	while (*at != asked)
-		at = &(*at)->next;
-	*at = asked->next;
-	sd_event_source_disable_unref(asked->source);
-	cleanup_closep(&asked->line);
-	free(asked);
+	/* of its process */
+	int line; /* -1: there is none */
+	sd_event_source *source;
+	pid_t pid;     /* 0: it has not said a word */
+	bool acts;     /* it may have changed something, or replied: it cannot be asked again */
+	bool replying; /* the client may have got a part */
+	bool overdue;
+	ha_time due; /* for its next word */
+	uint64_t job;
+	TAILQ_ENTRY(asked) others;
+};
+
+struct manager {
+	struct api *api;
+	struct companion process;
+	char program[PATH_MAX], *argv[2];
+	int file;   /* the program, as it was when this agent began */
+	bool ready; /* it has said that it runs */
+	bool hangs; /* or fails, and is being ended */
+	uint64_t take_us;
+	ha_time again_at, said_at;
+	TAILQ_HEAD(asked_list, asked) asked; /* the oldest first */
+};
+
+/* ---- the end of a question ---- */
+
+/* Closing the line ends its process. */
+static void hang_up(struct asked *a)
+{
+	a->source = sd_event_source_disable_unref(a->source);
+	cleanup_closep(&a->line);
+	a->line = -1;
+	a->pid = 0;
+	a->overdue = false;
+	a->due = HA_TIME_NEVER;
 }
 
-bool manager_gone(struct api *api, const struct ctl_call *call)
+static void forget(struct asked *a)
 {
-	for (struct asked *asked = api->asked; asked; asked = asked->next)
-		if (asked->call == call) {
-			forget(asked);
-			return true;
-		}
+	if (a->job)
+		jobs_let_go(a->manager->api, a->job);
+	hang_up(a);
+	TAILQ_REMOVE(&a->manager->asked, a, others);
+	json_decref(a->parameters);
+	free(a);
+}
+
+/* Tells the client what can be told without the manager. */
+static void give_up(struct asked *a)
+{
+	const struct host *host = a->manager->api->host;
+
+	if (a->call && a->replying)
+		ctl_replied(a->call, false);
+	else if (a->call && a->command.kind)
+		command_reply_alone(a->call, &a->command);
+	else if (a->call && a->acts)
+		ctl_refuse(a->call, "failed",
+			   "the command was interrupted, since a process of holdfast-manager has "
+			   "ended. It may have taken effect. Check: holdfast status");
+	else if (a->call)
+		ctl_refuse(a->call, "failed",
+			   "holdfast-manager does not answer on %s. Services and failovers are not "
+			   "affected. For the reason, there: journalctl -u holdfast",
+			   host->config->nodes[host->self].name);
+	forget(a);
+}
+
+static void replace_manager(struct manager *m)
+{
+	if (m->process.fd < 0 || m->hangs)
+		return;
+	m->hangs = true;
+	m->take_us = m->take_us < SILENCE_US ? 2 * m->take_us : m->take_us;
+	companion_end(&m->process);
+}
+
+static void ask_again(struct asked *a)
+{
+	if (a->acts || ++a->tries == TRIES) {
+		give_up(a);
+		return;
+	}
+	if (a->tries == 2 && a->manager->ready) /* it may be what its processes get from it */
+		replace_manager(a->manager);
+	hang_up(a);
+	a->lane = a->first_lane;
+	a->waits = true;
+}
+
+bool manager_gone(struct manager *m, const struct ctl_call *call)
+{
+	struct asked *a;
+
+	TAILQ_FOREACH(a, &m->asked, others)
+	{
+		if (a->call != call)
+			continue;
+		a->call = NULL;
+		if (!a->order)
+			forget(a);
+		return true;
+	}
 	return false;
 }
 
-static int on_word(sd_event_source *, int fd, uint32_t, void *userdata)
-{
-	struct asked *asked = userdata;
-	struct ctl_call *call = asked->call;
-	bool replying = asked->replying;
-	char words[2];
-	ssize_t n = recv(fd, words, sizeof words, MSG_DONTWAIT);
+/* ---- what its process says ---- */
 
-	if (n < 0 && (errno == EAGAIN || errno == EINTR))
-		return 0;
-	if (n > 0 && words[n - 1] != *MANAGER_ENDS) {
-		asked->replying = true;
-		return 0;
+static void expect_word(struct asked *a)
+{
+	uint64_t us = a->waits ? 0 : lanes[a->lane].silence_us;
+
+	a->due = us ? ha_time_add(clock_boot(), us) : HA_TIME_NEVER;
+}
+
+/* A process that has gone is noticed by the end of its line. */
+static void answer(struct asked *a, uint64_t number)
+{
+	board_write(a->manager->api);
+	(void)send(a->line, &number, sizeof number, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+static void take_word(struct asked *a, const struct word *word)
+{
+	struct api *api = a->manager->api;
+
+	switch ((enum word_kind)word->kind) {
+	case WORD_BEGINS:
+		a->acts = a->replying = true;
+		break;
+	case WORD_ENDS:
+		if (a->call)
+			ctl_replied(TAKE_PTR(a->call), true);
+		break;
+	case WORD_VERDICT:
+		api->well = word->number == 0;
+		notify_manager(api->notify, "STATUS=%s", word->text);
+		break;
+	case WORD_GROWN:
+		jobs_say_grown(api, word->id, word->number);
+		break;
+	case WORD_LOOK:
+		answer(a, 0);
+		break;
+	case WORD_TURN:
+		a->lane = (uint8_t)(word->number % LANE_COUNT_);
+		a->waits = true;
+		break;
+	case WORD_JOB_BEGINS:
+		a->job = jobs_begin(api, (const struct asking *)a, word);
+		answer(a, a->job);
+		break;
+	case WORD_JOB_ENDS:
+		jobs_end(api, word->number, word->text);
+		answer(a, 0);
+		break;
+	case WORD_TAKEN:
+	default:
+		break;
 	}
-	forget(asked);
-	if (n > 0 || replying)
-		ctl_replied(call, n > 0);
+}
+
+/* Takes all words that have come. False: the process has ended, and `a` may be gone. */
+static bool listen_to(struct asked *a)
+{
+	struct word word;
+	ssize_t n;
+
+	while ((n = recv(a->line, &word, sizeof word, MSG_DONTWAIT)) == sizeof word) {
+		word.text[sizeof word.text - 1] = '\0';
+		a->pid = word.pid;
+		a->overdue = false;
+		take_word(a, &word);
+		expect_word(a);
+	}
+	if (n < 0 && (errno == EAGAIN || errno == EINTR))
+		return true;
+	if (a->call || (a->order && !a->acts))
+		ask_again(a);
 	else
-		ctl_refuse(call, "failed", "holdfast-manager could not answer this. Try again");
+		forget(a);
+	return false;
+}
+
+static void give_turns(struct manager *m);
+
+static int on_word(sd_event_source *, int, uint32_t, void *userdata)
+{
+	struct manager *m = ((struct asked *)userdata)->manager;
+
+	(void)listen_to(userdata);
+	give_turns(m);
 	return 0;
 }
 
-/* -ENOENT, -ECONNREFUSED: there is none; -EAGAIN: too many wait for it. */
-static int connect_manager(const struct host *host, int line)
+/* ---- turns ---- */
+
+static int send_question(const struct asked *a, int line)
 {
-	struct sockaddr_un address;
-	char path[PATH_MAX];
-	int r;
+	_cleanup_free_ char *text = json_dumps(a->parameters, JSON_COMPACT);
+	size_t n = text ? strlen(text) : 0;
+	_cleanup_free_ struct asking *message = text ? malloc(sizeof *message + n) : NULL;
+	struct file_parcel parcel = {1, {line}};
 
-	(void)snprintf(path, sizeof path, "%s/" MANAGER_SOCKET, host->config->run_directory);
-	r = ctl_address(path, &address);
-	if (r < 0)
-		return r;
-	return connect(line, (const struct sockaddr *)&address, sizeof address) < 0 ? -errno : 0;
-}
-
-static const char *name_here(const struct api *api)
-{
-	return api->host->config->nodes[api->host->self].name;
-}
-
-static bool is_silent(const struct api *api, ha_time now)
-{
-	ha_time oldest = now;
-
-	for (const struct asked *asked = api->asked; asked; asked = asked->next)
-		if (!asked->replying && ha_time_before(asked->at, oldest))
-			oldest = asked->at;
-	return ha_time_since(now, oldest) > SILENT_US;
-}
-
-json_t *manager_missing(struct api *api, ha_time now)
-{
-	if (ha_time_reached(api->manager_look_at, now)) {
-		_cleanup_close_ int line =
-			socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-		int r = connect_manager(api->host, line);
-
-		api->no_manager = r == -ENOENT || r == -ECONNREFUSED;
-		api->manager_look_at = ha_time_add(now, LOOK_US);
-	}
-	if (!api->no_manager && !is_silent(api, now))
-		return NULL;
-	return json_sprintf(MISSING, api->no_manager ? "run" : "respond", name_here(api));
-}
-
-void manager_done(struct api *api)
-{
-	if (api->config_memory > 0)
-		(void)close(api->config_memory);
-	api->config_memory = 0;
-}
-
-/* A file in memory with the configuration's text, made anew when that has changed. */
-static int config_memory(struct api *api)
-{
-	const struct host *host = api->host;
-
-	if (api->config_memory > 0 && api->config_hash == host->config->hash)
-		return api->config_memory;
-	manager_done(api);
-	api->config_hash = host->config->hash;
-	api->config_memory = file_in_memory("holdfast-config", host->text, strlen(host->text));
-	return api->config_memory;
-}
-
-static int hand_over(const struct asked *asked, json_t *parameters)
-{
-	const int fds[MANAGER_FDS] = {[MANAGER_CLIENT] = ctl_call_socket(asked->call),
-				      [MANAGER_EVENTS] = store_events_fd(asked->api->store),
-				      [MANAGER_CONFIG] = config_memory(asked->api)};
-	union {
-		struct cmsghdr head;
-		char bytes[CMSG_SPACE(sizeof fds)];
-	} control = {.head = {.cmsg_level = SOL_SOCKET,
-			      .cmsg_type = SCM_RIGHTS,
-			      .cmsg_len = CMSG_LEN(sizeof fds)}};
-	json_t *question =
-		json_pack("{s:s, s:O, s:s, s:b, s:b}", "method", ctl_call_method(asked->call),
-			  "parameters", parameters, "agent", asked->api->host->config->socket_path,
-			  "more", ctl_call_wants_more(asked->call), "secrets",
-			  ctl_call_access(asked->call) >= CTL_ACCESS_ADMIN);
-	_cleanup_free_ char *text = question ? json_dumps(question, JSON_COMPACT) : NULL;
-	struct iovec part = {text, text ? strlen(text) + 1 : 0};
-	const struct msghdr message = {.msg_iov = &part,
-				       .msg_iovlen = 1,
-				       .msg_control = control.bytes,
-				       .msg_controllen = sizeof control.bytes};
-	ssize_t n;
-
-	json_decref(question);
-	if (!text || fds[MANAGER_CONFIG] < 0)
+	if (!message)
 		return -ENOMEM;
-	memcpy(CMSG_DATA(&control.head), fds, sizeof fds);
-	n = sendmsg(asked->line, &message, MSG_DONTWAIT | MSG_NOSIGNAL);
-	return n == (ssize_t)part.iov_len ? 0 : n < 0 ? -errno : -EMSGSIZE;
+	*message = *(const struct asking *)a;
+	memcpy(message + 1, text, n);
+	if (a->call && !ctl_call_is_oneway(a->call))
+		parcel.fd[parcel.n++] = ctl_call_socket(a->call);
+	return file_send(a->manager->process.fd, message, sizeof *message + n, parcel);
 }
 
-static int ask(struct asked *asked, json_t *parameters)
+static int hand_over(struct asked *a)
 {
-	struct api *api = asked->api;
-	int r;
+	struct api *api = a->manager->api;
+	int line[2], r;
 
-	asked->line = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	if (asked->line < 0)
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, line) < 0)
 		return -errno;
-	r = connect_manager(api->host, asked->line);
+	a->line = line[0];
+	board_write(api);
+	r = sd_event_add_io(api->host->event, &a->source, a->line, EPOLLIN, on_word, a);
 	if (r >= 0)
-		r = hand_over(asked, parameters);
+		r = sd_event_source_set_priority(a->source, AGENT_PRIORITY_STREAM);
 	if (r >= 0)
-		r = sd_event_add_io(api->host->event, &asked->source, asked->line, EPOLLIN, on_word,
-				    asked);
-	if (r >= 0)
-		r = sd_event_source_set_priority(asked->source, AGENT_PRIORITY_STREAM);
+		r = send_question(a, line[1]);
+	(void)close(line[1]);
+	if (r < 0)
+		hang_up(a);
 	return r;
 }
 
-void ctl_ask_manager(struct ctl_call *call, json_t *parameters, void *userdata)
+/* False: it has to wait on. */
+static bool give_turn(struct asked *a)
 {
-	struct api *api = userdata;
-	struct asked *asked = ctl_call_is_oneway(call) ? NULL : calloc(1, sizeof *asked);
-	int r;
+	struct manager *m = a->manager;
 
-	if (!asked) { /* nobody waits for an answer, or there is no memory */
-		ctl_reply_checked(call, NULL);
+	if (a->line >= 0) {
+		a->acts |= a->lane == LANE_CHANGE || a->lane == LANE_STEPS;
+		a->waits = false;
+		expect_word(a);
+		answer(a, 0);
+	} else if (m->process.fd >= 0 && !m->hangs) {
+		a->waits = hand_over(a) < 0;
+		if (a->waits)
+			m->again_at = ha_time_add(clock_boot(), AGAIN_US);
+		else
+			a->due = ha_time_add(clock_boot(), m->ready ? m->take_us : SILENCE_US);
+	}
+	return !a->waits;
+}
+
+static void give_turns(struct manager *m)
+{
+	unsigned int working[LANE_COUNT_] = {0};
+	struct asked *a;
+
+	m->again_at = HA_TIME_NEVER;
+	TAILQ_FOREACH(a, &m->asked, others)
+	working[a->lane] += !a->waits;
+	TAILQ_FOREACH(a, &m->asked, others)
+	if (a->waits && (!lanes[a->lane].width || working[a->lane] < lanes[a->lane].width))
+		working[a->lane] += give_turn(a);
+}
+
+/* Kills the process that is silent. If there is none yet, it is the manager that hangs. */
+static void end_silent(struct asked *a, ha_time now)
+{
+	struct manager *m = a->manager;
+
+	a->overdue = true;
+	a->due = ha_time_add(now, SILENCE_US);
+	if (a->pid > 0) {
+		log_warning("the process for %s was silent for too long, and is killed", a->method);
+		(void)kill(a->pid, SIGKILL);
+	} else {
+		replace_manager(m);
+	}
+}
+
+void manager_dispatch(struct manager *m, ha_time now)
+{
+	struct asked *a, *next;
+	struct stat st;
+
+	/* After an upgrade the file is of another build, which could not read our memory. */
+	if (ha_time_reached(companion_deadline(&m->process), now) && fstat(m->file, &st) == 0 &&
+	    st.st_nlink == 0)
+		(void)snprintf(m->program, sizeof m->program, "/proc/%d/fd/%d", getpid(), m->file);
+	companion_dispatch(&m->process, now);
+	for (a = TAILQ_FIRST(&m->asked); a; a = next) {
+		next = TAILQ_NEXT(a, others);
+		/* it may be this agent that has not listened */
+		if (!ha_time_reached(a->due, now) || !listen_to(a) || !ha_time_reached(a->due, now))
+			continue;
+		if (a->overdue)
+			give_up(a);
+		else
+			end_silent(a, now);
+	}
+	give_turns(m);
+}
+
+ha_time manager_deadline(const struct manager *m)
+{
+	ha_time at = ha_time_min(companion_deadline(&m->process), m->again_at);
+	const struct asked *a;
+
+	TAILQ_FOREACH(a, &m->asked, others)
+	at = ha_time_min(at, a->due);
+	return at;
+}
+
+/* ---- questions ---- */
+
+static unsigned int count_orders(const struct manager *m)
+{
+	const struct asked *a;
+	unsigned int n = 0;
+
+	TAILQ_FOREACH(a, &m->asked, others)
+	n += a->order && !a->own;
+	return n;
+}
+
+bool manager_is_changing(const struct manager *m)
+{
+	const struct asked *a;
+
+	TAILQ_FOREACH(a, &m->asked, others)
+	if (a->lane == LANE_CHANGE || (a->own && a->lane == LANE_ORDER))
+		return true;
+	return false;
+}
+
+bool manager_is_in_round(const struct manager *m)
+{
+	const struct asked *a;
+
+	TAILQ_FOREACH(a, &m->asked, others)
+	if (a->lane == LANE_ROUND)
+		return true;
+	return false;
+}
+
+static void say_who(const struct host *host, const struct ctl_call *call, struct asking *asking)
+{
+	const char *origin = call ? ctl_call_origin(call) : NULL;
+	int from = origin ? config_find_node(host->config, origin) : host->self;
+
+	asking->from = from < 0 ? NODE_NONE : (uint8_t)from;
+	asking->own = !call;
+	if (!call)
+		return;
+	asking->uid = ctl_call_uid(call);
+	asking->more = ctl_call_wants_more(call);
+	asking->admin = ctl_call_access(call) >= CTL_ACCESS_ADMIN;
+}
+
+void manager_ask(struct manager *m, struct ctl_call *call, const struct asking *asking,
+		 json_t *parameters)
+{
+	bool order = asking->lane == LANE_ORDER && !asking->command.kind;
+	bool room = m->program[0] && (!order || !call || count_orders(m) < ORDERS_MAX);
+	struct asked *a = room ? calloc(1, sizeof *a) : NULL;
+
+	if (!a) {
+		json_decref(parameters);
+		if (call && asking->command.kind)
+			command_reply_alone(call, &asking->command);
+		else if (call && !m->program[0])
+			ctl_refuse(call, "failed", MANAGER_PROGRAM " is not installed");
+		else if (call)
+			ctl_refuse(call, "busy",
+				   "too many commands wait on this node. Try again later");
 		return;
 	}
-	*asked = (struct asked){
-		.next = api->asked, .api = api, .call = call, .line = -1, .at = clock_boot()};
-	api->asked = asked;
-	r = ask(asked, parameters);
-	if (r >= 0)
-		return;
-	forget(asked);
-	if (r == -ENOENT || r == -ECONNREFUSED)
-		ctl_refuse(call, "failed", MISSING, "run", name_here(api));
-	else
-		ctl_refuse(call, r == -EAGAIN ? "busy" : "failed",
-			   "holdfast-manager cannot be asked now: %s", strerror(-r));
+	*a = (struct asked){.parameters = parameters ? parameters : json_object(),
+			    .manager = m,
+			    .call = call,
+			    .order = order,
+			    .waits = true,
+			    .first_lane = asking->lane,
+			    .line = -1,
+			    .due = HA_TIME_NEVER};
+	*(struct asking *)a = *asking;
+	a->config_number = m->api->board->signs.config_number;
+	say_who(m->api->host, call, (struct asking *)a);
+	TAILQ_INSERT_TAIL(&m->asked, a, others);
+	if (!board_is_in_turn(m->api->board)) /* else at the end of the turn */
+		give_turns(m);
+}
+
+void manager_order(struct manager *m, const char *order, uint32_t id, json_t *parameters)
+{
+	struct asking asking = {.lane = LANE_ORDER, .id = id};
+
+	(void)snprintf(asking.method, sizeof asking.method, "%s", order);
+	manager_ask(m, NULL, &asking, parameters);
+}
+
+/* ---- the process that lasts ---- */
+
+static int on_opened(void *userdata)
+{
+	struct manager *m = userdata;
+	const struct file_parcel memory = {MANAGER_MEMORIES,
+					   {[MANAGER_BOARD] = m->api->board_fd,
+					    [MANAGER_CORE] = m->api->core_fd,
+					    [MANAGER_EVENTS] = store_events_fd(m->api->store)}};
+
+	m->ready = m->hangs = false;
+	return file_send(m->process.fd, "m", 1, memory);
+}
+
+static bool on_ready(void *userdata)
+{
+	struct manager *m = userdata;
+	char word;
+	ssize_t n = recv(m->process.fd, &word, 1, MSG_DONTWAIT);
+
+	m->ready |= n > 0;
+	return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
+}
+
+static void on_ended(void *userdata, uint64_t pause_us, const char *why)
+{
+	struct manager *m = userdata;
+	struct asked *a, *next;
+	ha_time now = clock_boot();
+
+	if (pause_us == PAUSE_FIRST_US) /* it had run well for long */
+		m->take_us = m->hangs ? 2 * TAKE_US : TAKE_US;
+	if (!m->said_at.us || ha_time_since(now, m->said_at) >= SAY_US) {
+		m->said_at = now;
+		host_say(m->api->host, EVENT_MANAGER_ENDED, pause_us, 0,
+			 m->hangs ? "it did not answer" : why);
+	}
+	for (a = TAILQ_FIRST(&m->asked); a && !m->ready; a = next) { /* it cannot be started */
+		next = TAILQ_NEXT(a, others);
+		if (a->line < 0)
+			ask_again(a);
+	}
+}
+
+int manager_new(struct api *api, struct manager **ret)
+{
+	struct manager *m = calloc(1, sizeof *m);
+
+	if (!m)
+		return -ENOMEM;
+	*ret = m;
+	TAILQ_INIT(&m->asked);
+	m->api = api;
+	m->argv[0] = m->program;
+	m->take_us = TAKE_US;
+	m->again_at = HA_TIME_NEVER;
+	m->process = (struct companion){.host = api->host,
+					.name = "manager",
+					.argv = m->argv,
+					.pause_first_us = PAUSE_FIRST_US,
+					.pause_max_us = PAUSE_MAX_US,
+					.userdata = m,
+					.opened = on_opened,
+					.spoke = on_ready,
+					.ended = on_ended,
+					.fd = -1};
+	if (program_find(MANAGER_PROGRAM, m->program) < 0)
+		log_err("cannot find " MANAGER_PROGRAM ": there is no status on this node");
+	m->file = open(m->program, O_PATH | O_CLOEXEC);
+	return 0;
+}
+
+struct manager *manager_free(struct manager *m)
+{
+	if (!m)
+		return NULL;
+	for (struct asked *a = TAILQ_FIRST(&m->asked), *next; a; a = next) {
+		next = TAILQ_NEXT(a, others);
+		forget(a);
+	}
+	companion_close(&m->process);
+	cleanup_closep(&m->file);
+	free(m);
+	return NULL;
 }

@@ -4,7 +4,7 @@
  * the other site says (docs/volumes.md, Y3 to Y9): whether it may be used, whether its data are
  * copied, and, on the node that has it, the next step of ctl/site/terms.c.
  */
-#include "agent/api/pair.h"
+#include "agent/api/internal.h"
 
 #include "util/clock.h"
 
@@ -162,71 +162,6 @@ static void tell_volumes(struct api *api, const struct seen *seen, ha_time now)
 
 /* ---- the next step ---- */
 
-static int take_step(struct order *order, struct config *config)
-{
-	struct pair_config *pair = pair_find(config, order->id);
-	const json_t *p = order->parameters;
-	struct pair_word theirs = {
-		.term = {.number = (uint64_t)json_integer_value(json_object_get(p, "term")),
-			 .source = json_is_true(json_object_get(p, "source")),
-			 .over = json_is_true(json_object_get(p, "over"))}};
-	enum pair_step step = (enum pair_step)order->value;
-	struct pair_own own;
-
-	if (!pair || pair->term != (uint64_t)json_integer_value(json_object_get(p, "from")) ||
-	    pair->until_s != (uint64_t)json_integer_value(json_object_get(p, "until")))
-		return 0; /* somebody has decided something else meanwhile */
-	own = pair_written(pair);
-	pair_write(&own, &theirs, step);
-	pair_write_down(config, pair, &own);
-	return 0;
-}
-
-/* Both copies are the same again: the marks of a forced takeover or a heal are cleared. */
-static int settle(struct order *order, struct config *config)
-{
-	struct pair_config *pair = pair_find(config, order->id);
-
-	if (pair && pair->term == order->value)
-		pair->taken = pair->over = pair->resigns = false;
-	return 0;
-}
-
-/* SnapshotsOnly: the other site has all data of the snapshot `refresh`, and is to keep them. */
-static int keep(struct order *order, struct config *config)
-{
-	struct pair_config *pair = pair_find(config, order->id);
-
-	if (!pair || !pair->refresh)
-		return 0;
-	pair->kept = pair->refresh;
-	pair->refresh = NULL;
-	return 0;
-}
-
-static int adopt_mode(struct order *order, struct config *config)
-{
-	struct pair_config *pair = pair_find(config, order->id);
-	const json_t *p = order->parameters;
-
-	if (!pair)
-		return 0;
-	pair->mode = (uint8_t)order->value;
-	pair->wait_when_cut = json_is_true(json_object_get(p, "wait"));
-	pair->changes = (uint64_t)json_integer_value(json_object_get(p, "changes"));
-	return 0;
-}
-
-static void enter(struct api *api, const struct seen *seen, order_edit *edit, uint64_t value,
-		  json_t *parameters)
-{
-	struct order order = pair_order(&api->host->config->volumes[seen->volume], JOB_NONE, edit);
-
-	order.value = value;
-	order_enter(api, NULL, parameters, &order);
-	json_decref(parameters);
-}
-
 /* Our mode has fewer changes than the other site's; with as many, the source's mode counts. */
 static bool is_mode_old(const struct seen *seen)
 {
@@ -244,24 +179,27 @@ static void advance(struct api *api, const struct seen *seen)
 	struct pair_word theirs = live->word;
 	enum pair_step step;
 
-	if (!seen->report || !live->heard || orders_busy(api->orders))
+	if (!seen->report || !live->heard || manager_is_changing(api->manager))
 		return;
 	theirs.able &= seen->report->in_sync; /* else it would stand still for long (Y6) */
 	step = pair_next(&seen->own, &theirs);
 	if (step != PAIR_REST && step != PAIR_SPLIT)
-		enter(api, seen, take_step, step,
-		      json_pack("{s:I, s:I, s:I, s:b, s:b}", "until", (json_int_t)pair->until_s,
-				"from", (json_int_t)seen->own.term.number, "term",
-				(json_int_t)theirs.term.number, "source", theirs.term.source,
-				"over", theirs.term.over));
+		manager_order(api->manager, "pair-step", seen->id,
+			      json_pack("{s:i, s:I, s:I, s:I, s:b, s:b}", "step", (int)step,
+					"until", (json_int_t)pair->until_s, "from",
+					(json_int_t)seen->own.term.number, "term",
+					(json_int_t)theirs.term.number, "source",
+					theirs.term.source, "over", theirs.term.over));
 	else if (is_mode_old(seen))
-		enter(api, seen, adopt_mode, live->told.mode,
-		      json_pack("{s:b, s:I}", "wait", live->told.wait_when_cut, "changes",
-				(json_int_t)live->told.changes));
+		manager_order(api->manager, "pair-mode", seen->id,
+			      json_pack("{s:i, s:b, s:I}", "mode", live->told.mode, "wait",
+					live->told.wait_when_cut, "changes",
+					(json_int_t)live->told.changes));
 	else if (pair->refresh && pair->source && seen->report->in_sync)
-		enter(api, seen, keep, 0, NULL);
+		manager_order(api->manager, "pair-keep", seen->id, NULL);
 	else if ((pair->taken || pair->over || pair->resigns) && seen->report->in_sync)
-		enter(api, seen, settle, pair->term, NULL);
+		manager_order(api->manager, "pair-settle", seen->id,
+			      json_pack("{s:I}", "term", (json_int_t)pair->term));
 }
 
 /* SnapshotsOnly: takes a snapshot here of what has come for one that the source has taken. */
@@ -275,7 +213,7 @@ static void keep_here(struct api *api, const struct seen *seen)
 	    !seen->report->whole)
 		return;
 	memcpy(live->kept, name, sizeof live->kept);
-	volume_keep(api, seen->volume, name);
+	manager_order(api->manager, "volume-keep", seen->id, json_pack("{s:s}", "name", name));
 }
 
 /* ---- all of them ---- */
@@ -301,8 +239,10 @@ static void look_at_alone(struct api *api, uint8_t index)
 	to.serves = !volume->target && has_device(api, index);
 	(void)snprintf(to.back, sizeof to.back, "%s", volume->back ? volume->back : "");
 	volumes_pair(api->volumes, &to, to.serves);
-	if (volume->back && volumes_is_back(api->volumes, volume->id) && !orders_busy(api->orders))
-		volume_is_back(api, volume);
+	if (volume->back && volumes_is_back(api->volumes, volume->id) &&
+	    !manager_is_changing(api->manager))
+		manager_order(api->manager, "volume-back", volume->id,
+			      json_pack("{s:s}", "snapshot", volume->back));
 }
 
 void pairs_progress(struct api *api, ha_time now)
@@ -314,7 +254,6 @@ void pairs_progress(struct api *api, ha_time now)
 	if (!ha_time_reached(api->pairs_at, now))
 		return;
 	api->pairs_at = ha_time_add(now, LOOK_US);
-	pairings_progress(api, now);
 	pairs_follow(api, now);
 	if (!api->pairs_begun.us)
 		api->pairs_begun = now;

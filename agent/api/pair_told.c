@@ -4,7 +4,7 @@
  * configuration; the two nodes that have the volume tell each other what they see besides
  * (docs/volumes.md, Y7a). All of it is told again and again, so nothing depends on a single word.
  */
-#include "agent/api/pair.h"
+#include "agent/api/internal.h"
 
 #include "util/clock.h"
 #include "util/parse.h"
@@ -45,7 +45,74 @@ static json_t *tell(const struct api *api, const struct pair_config *pair)
 		pair->refresh, "kept", pair->kept);
 }
 
+static bool read_number(const json_t *said, const char *name, uint64_t max, uint64_t *ret)
+{
+	const json_t *value = json_object_get(said, name);
+
+	*ret = (uint64_t)json_integer_value(value);
+	return json_is_integer(value) && json_integer_value(value) >= 0 && *ret <= max;
+}
+
+static void read_name(const json_t *said, const char *member, char ret[static NAME_SIZE])
+{
+	const char *name = json_string_value(json_object_get(said, member));
+
+	if (name && parse_name(name) >= 0)
+		(void)snprintf(ret, NAME_SIZE, "%s", name);
+}
+
+bool pair_read(const json_t *said, struct pair_told *ret)
+{
+	const char *uuid = json_string_value(json_object_get(said, "uuid"));
+	const char *name = json_string_value(json_object_get(said, "name"));
+	const char *mode = json_string_value(json_object_get(said, "mode"));
+	struct pair_told told = {
+		.wait_when_cut = field_bool(said, "wait_when_cut"),
+		.paused = field_bool(said, "paused"),
+		.waiting = field_bool(said, "waiting"),
+		.serves = field_bool(said, "serves"),
+		.term = {.source = field_bool(said, "source"), .over = field_bool(said, "over")},
+	};
+	uint64_t id;
+
+	while (mode && told.mode <= PAIR_SNAPSHOTS_ONLY &&
+	       strcmp(pair_mode_word(told.mode), mode) != 0)
+		told.mode++;
+	if (!uuid || !site_uuid_valid(uuid) || !name || parse_name(name) < 0 || !mode ||
+	    told.mode > PAIR_SNAPSHOTS_ONLY || !read_number(said, "id", UINT32_MAX, &id) ||
+	    !read_number(said, "bytes", INT64_MAX, &told.bytes) ||
+	    !read_number(said, "changes", INT64_MAX, &told.changes) ||
+	    !read_number(said, "term", INT64_MAX, &told.term.number))
+		return false;
+	(void)read_number(said, "complete_us", INT64_MAX, &told.complete_us);
+	(void)read_number(said, "behind", INT64_MAX, &told.behind);
+	read_name(said, "refresh", told.refresh);
+	read_name(said, "kept", told.kept);
+	told.id = (uint32_t)id;
+	(void)snprintf(told.uuid, sizeof told.uuid, "%s", uuid);
+	(void)snprintf(told.name, sizeof told.name, "%s", name);
+	*ret = told;
+	return true;
+}
+
 /* ---- any node to any node ---- */
+
+void pairs_hear(struct site_heard *heard, const json_t *list, ha_time now)
+{
+	const json_t *said;
+
+	if (!json_is_array(list))
+		return;
+	heard->pairs_at = now;
+	heard->n_pairs = 0;
+	heard->strange = false;
+	for (size_t i = 0; (said = json_array_get(list, i)) && heard->n_pairs < VOLUMES_MAX; i++) {
+		if (pair_read(said, &heard->pairs[heard->n_pairs]))
+			heard->n_pairs++;
+		else
+			heard->strange = true;
+	}
+}
 
 json_t *pairs_tell(const struct api *api, const struct site_config *site)
 {
@@ -69,58 +136,62 @@ json_t *pairs_tell(const struct api *api, const struct site_config *site)
 	return list;
 }
 
+/* ---- which site is to have the volume in use ---- */
+
+/* DRBD takes longer to miss a site that has lost its power. */
+static bool is_heard(struct api *api, const struct pair_config *pair)
+{
+	const struct site_heard *heard = pair_site(api, pair);
+
+	return heard && site_is_connected(heard, clock_boot());
+}
+
+/* Who still sends data is there, and may write: it is only not heard yet, or not by this node. DRBD
+ * misses one that has lost its power within 8 s. */
+static bool is_lost(struct api *api, const struct pair_config *pair, enum pair_state state)
+{
+	return !is_heard(api, pair) && state != PAIR_STATE_ACTIVE && state != PAIR_STATE_COPYING;
+}
+
+/* Makes this site the source without the other one (rule Y7). */
+static void take(struct api *api, const struct volume_config *volume,
+		 const struct pair_config *pair)
+{
+	manager_order(api->manager, "pair-take", volume->id,
+		      json_pack("{s:I}", "term", (json_int_t)pair_newest(api, pair).number));
+}
+
+/* The volume waits for the other site to give it away, and that site is lost since: takes it
+ * without that site, if this was allowed. False: nothing of this is so. */
+static bool take_lost(struct api *api, const struct volume_config *volume)
+{
+	const struct pair_config *pair = pair_find(api->host->config, volume->id);
+	const struct pair_live *live = pair_live(api, volume->id);
+
+	if (!pair->until_s || !pair->accept_loss || pair->source || !live->whole ||
+	    live->state == PAIR_STATE_SWITCHING || !is_lost(api, pair, live->state))
+		return false;
+	take(api, volume, pair);
+	return true;
+}
+
+void pair_follow(struct api *api, const struct volume_config *volume, bool here)
+{
+	const struct pair_config *pair = pair_find(api->host->config, volume->id);
+	enum pair_state state;
+
+	if (!pair || config_find(api->host->config, CONFIG_SITE, pair->site) < 0 ||
+	    pair->source == here || pair->until_s || manager_is_changing(api->manager))
+		return;
+	state = pair_state(api, pair);
+	if (state == PAIR_STATE_ACTIVE && is_heard(api, pair))
+		manager_order(api->manager, "pair-switch", volume->id,
+			      json_pack("{s:b}", "here", here));
+	else if (here && is_lost(api, pair, state) && pair_live(api, volume->id)->whole)
+		take(api, volume, pair);
+}
+
 /* ---- keys that were used, pairs that were ended, switches that were not possible ---- */
-
-/* The key of the pair was used: binds the pair to the site that says so first. */
-static int bind_pair(struct order *order, struct config *config)
-{
-	struct pair_config *pair = pair_find(config, order->id);
-	const json_t *p = order->parameters;
-
-	if (!pair || pair->site[0] ||
-	    strcmp(pair->uuid, json_string_value(json_object_get(p, "uuid"))) != 0)
-		return 0;
-	(void)snprintf(pair->site, sizeof pair->site, "%s",
-		       json_string_value(json_object_get(p, "site")));
-	pair->remote_name = (char *)(uintptr_t)json_string_value(json_object_get(p, "name"));
-	pair->remote_id = (uint32_t)json_integer_value(json_object_get(p, "id"));
-	return 0;
-}
-
-/* The volume stays as it is: a copy that nobody asked for stays unused. */
-static int end_pair(struct order *order, struct config *config)
-{
-	struct pair_config *pair = pair_find(config, order->id);
-
-	if (!pair ||
-	    strcmp(pair->uuid, json_string_value(json_object_get(order->parameters, "uuid"))) != 0)
-		return 0;
-	config->n_pairs--;
-	memmove(pair, pair + 1, (size_t)(&config->pairs[config->n_pairs] - pair) * sizeof *pair);
-	return 0;
-}
-
-/* The volume did not change sites in time: the switch is given up. */
-static int stay(struct order *order, struct config *config)
-{
-	struct pair_config *pair = pair_find(config, order->id);
-
-	if (pair && json_integer_value(json_object_get(order->parameters, "term")) ==
-			    (json_int_t)pair->term) {
-		pair->until_s = 0;
-		pair->accept_loss = false;
-	}
-	return 0;
-}
-
-static void enter(struct api *api, const struct volume_config *volume, order_edit *edit,
-		  json_t *parameters)
-{
-	const struct order order = pair_order(volume, JOB_NONE, edit);
-
-	order_enter(api, NULL, parameters, &order);
-	json_decref(parameters);
-}
 
 static void look_for_user(struct api *api, const struct volume_config *volume,
 			  const struct pair_config *pair)
@@ -128,33 +199,34 @@ static void look_for_user(struct api *api, const struct volume_config *volume,
 	const struct config *config = api->host->config;
 
 	for (uint8_t i = 0; i < config->n_sites; i++) {
-		const struct pair_told *told = pair_told_by(api, &config->sites[i], pair->uuid);
+		const struct pair_told *told =
+			site_pair_told(site_heard(api, config->sites[i].id), pair->uuid);
 
 		if (!told || told->waiting)
 			continue;
-		enter(api, volume, bind_pair,
-		      json_pack("{s:s, s:s, s:s, s:I}", "uuid", pair->uuid, "site",
-				config->sites[i].name, "name", told->name, "id",
-				(json_int_t)told->id));
+		manager_order(api->manager, "pair-bind", volume->id,
+			      json_pack("{s:s, s:s, s:s, s:I}", "uuid", pair->uuid, "site",
+					config->sites[i].name, "name", told->name, "id",
+					(json_int_t)told->id));
 		return;
 	}
 }
 
+/* Ends a pair that its site, though it is heard and understood, has not told of for a while. */
 static void look_for_end(struct api *api, const struct volume_config *volume,
 			 const struct pair_config *pair, ha_time now)
 {
-	const struct config *config = api->host->config;
-	int site = config_find(config, CONFIG_SITE, pair->site);
+	const struct site_heard *heard = pair_site(api, pair);
 	struct pair_live *live = pair_live(api, volume->id);
-	const struct site_heard *heard = site < 0 ? NULL : site_heard(api, config->sites[site].id);
 
 	if (!heard || !heard->pairs_at.us || heard->strange || !site_is_connected(heard, now) ||
-	    pair_told_by(api, &config->sites[site], pair->uuid))
+	    site_pair_told(heard, pair->uuid))
 		live->gone_since = HA_TIME_ZERO;
 	else if (!live->gone_since.us)
 		live->gone_since = now;
 	else if (ha_time_since(now, live->gone_since) > GONE_US)
-		enter(api, volume, end_pair, json_pack("{s:s}", "uuid", pair->uuid));
+		manager_order(api->manager, "pair-end", volume->id,
+			      json_pack("{s:s}", "uuid", pair->uuid));
 }
 
 void pairs_follow(struct api *api, ha_time now)
@@ -165,17 +237,17 @@ void pairs_follow(struct api *api, ha_time now)
 	core_self_info(api->host->core, now, &self);
 	if (!self.quorate || self.view.coordinator != api->host->self)
 		return;
-	for (uint8_t i = 0; i < config->n_pairs && !orders_busy(api->orders); i++) {
+	for (uint8_t i = 0; i < config->n_pairs && !manager_is_changing(api->manager); i++) {
 		const struct pair_config *pair = &config->pairs[i];
 		int volume = config_find(config, CONFIG_VOLUME, pair->name);
 
 		if (volume < 0)
 			continue;
-		if (pair_take_lost(api, &config->volumes[volume]))
+		if (take_lost(api, &config->volumes[volume]))
 			continue;
 		if (pair->until_s && pair->until_s < clock_wall_us() / USEC_PER_SEC)
-			enter(api, &config->volumes[volume], stay,
-			      json_pack("{s:I}", "term", (json_int_t)pair->term));
+			manager_order(api->manager, "pair-stay", config->volumes[volume].id,
+				      json_pack("{s:I}", "term", (json_int_t)pair->term));
 		else if (pair->site[0])
 			look_for_end(api, &config->volumes[volume], pair, now);
 		else

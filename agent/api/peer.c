@@ -5,7 +5,7 @@
  * and brings back the answer with its next question. Other sites can call nothing else, and each
  * only for itself.
  */
-#include "agent/api/pair.h"
+#include "agent/api/internal.h"
 
 #include "util/clock.h"
 #include "util/hex.h"
@@ -46,52 +46,6 @@ static json_t *introduce(const struct config *config)
 	return json_pack("{s:s, s:s, s:s*, s:o, s:i}", "version", HOLDFAST_VERSION, "name",
 			 config->cluster_name, "uuid", config->managed.uuid, "addresses",
 			 own_addresses(config), "port", config->site.port);
-}
-
-/* ---- what they say of themselves ---- */
-
-static int take_addresses(const json_t *said, struct site_config *site)
-{
-	static char *addresses[SITE_ADDRESSES_MAX + 1]; /* until the order is made into text */
-	const json_t *port = json_object_get(said, "port"),
-		     *list = json_object_get(said, "addresses");
-	struct sockaddr_storage place;
-	size_t n = json_array_size(list);
-
-	if (n == 0 || n > SITE_ADDRESSES_MAX || json_integer_value(port) <= 0 ||
-	    json_integer_value(port) > UINT16_MAX)
-		return -EINVAL;
-	for (size_t i = 0; i < n; i++) {
-		const char *text = json_string_value(json_array_get(list, i));
-
-		if (!text || strchr(text, '[') || site_place_parse(text, &place) < 0)
-			return -EINVAL;
-		addresses[i] = (char *)(uintptr_t)text;
-	}
-	addresses[n] = NULL;
-	site->addresses = addresses;
-	site->port = (uint16_t)json_integer_value(port);
-	return 0;
-}
-
-int site_take(struct order *order, const struct config *config, struct site_config *site)
-{
-	const json_t *said = order->parameters;
-	const char *name = text_of(said, "name"), *uuid = text_of(said, "uuid");
-	int same;
-
-	if (!name || parse_name(name) < 0 || !uuid || !site_uuid_valid(uuid) ||
-	    take_addresses(said, site) < 0)
-		return order_refuse(order, "bad-value",
-				    "the answer of the other cluster cannot be read. Do both "
-				    "have the same version of Holdfast?");
-	same = config_find(config, CONFIG_SITE, name);
-	if (same >= 0 && &config->sites[same] != site)
-		(void)snprintf(site->name, sizeof site->name, "%.20s-%" PRIu32, name, site->id);
-	else
-		(void)snprintf(site->name, sizeof site->name, "%s", name);
-	site->cluster_uuid = (char *)(uintptr_t)uuid;
-	return 0;
 }
 
 /* ---- PeerTalk ---- */
@@ -258,25 +212,6 @@ void ctl_peer_pair(struct ctl_call *call, json_t *, void *userdata)
 	ctl_reply_checked(call, reply);
 }
 
-/* The key was used, or the other cluster has moved. */
-static int update(struct order *order, struct config *config)
-{
-	int i = site_by_id(config, order->id);
-	const char *sealed = text_of(order->parameters, "secret");
-	struct site_config *site = i < 0 ? NULL : &config->sites[i];
-
-	if (!site || (sealed && site->cluster_uuid))
-		return 0; /* another node was first */
-	if (sealed) {
-		site->secret = (char *)(uintptr_t)sealed;
-		site->key_until_s = 0;
-		return site_take(order, config, site);
-	}
-	return take_addresses(order->parameters, site) < 0
-		       ? order_refuse(order, "bad-value", "its new address is none")
-		       : 0;
-}
-
 /* Adds the site's secret to `said`, sealed for the configuration. False: it cannot be made. */
 static bool add_secret(const struct api *api, const struct site_config *site, json_t *said)
 {
@@ -316,7 +251,7 @@ void ctl_peer_hello(struct ctl_call *call, json_t *parameters, void *userdata)
 	const struct config *config = api->host->config;
 	int i = caller(api, call, "site-");
 	const struct site_config *site = &config->sites[i < 0 ? 0 : i];
-	struct order order = {.edit = update, .id = site->id};
+	uint32_t id = site->id;
 	struct site_heard *heard;
 	ha_time now = clock_boot();
 	json_t *said;
@@ -339,6 +274,6 @@ void ctl_peer_hello(struct ctl_call *call, json_t *parameters, void *userdata)
 	if (i >= 0)
 		ctl_reply_checked(call, greet(api, &api->host->config->sites[i]));
 	if (changes)
-		order_enter(api, NULL, said, &order);
+		manager_order(api->manager, "site-update", id, json_incref(said));
 	json_decref(said);
 }

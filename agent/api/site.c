@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Other clusters, as people pair and see them (docs/volumes.md, Y1). */
-#include "agent/api/site.h"
+/* Other clusters (docs/volumes.md, Y1): the part of pairing that needs the cluster key or the
+ * connection with them, and whether each is heard. The manager writes them into the configuration
+ * (manage/sites.c). */
+#include "agent/api/internal.h"
 
 #include "util/clock.h"
 #include "util/hex.h"
-#include "util/parse.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -20,72 +20,29 @@ static const char *text_of(const json_t *parameters, const char *name)
 	return json_string_value(json_object_get(parameters, name));
 }
 
-/* ---- which one ---- */
-
-/* The one that the order is about. */
-static struct site_config *find(const struct order *order, struct config *config)
+struct site_heard *site_heard(struct api *api, uint32_t id)
 {
-	int i = site_by_id(config, order->id);
+	struct site_heard *free = &api->sites_heard[0];
 
-	return i < 0 ? NULL : &config->sites[i];
-}
+	for (size_t i = 0; i < SITES_MAX; i++) {
+		struct site_heard *h = &api->sites_heard[i];
 
-static unsigned int count_pairs(const struct config *config, const struct site_config *site)
-{
-	unsigned int n = 0;
-
-	for (uint8_t i = 0; i < config->n_pairs; i++)
-		n += strcmp(config->pairs[i].site, site->name) == 0;
-	return n;
-}
-
-/* ---- a place in the list ---- */
-
-static void remove_at(struct config *config, size_t i)
-{
-	config->n_sites--;
-	memmove(&config->sites[i], &config->sites[i + 1],
-		(config->n_sites - i) * sizeof config->sites[0]);
-}
-
-static bool is_old(const struct site_config *site)
-{
-	return !site->cluster_uuid && site->key_until_s * USEC_PER_SEC < clock_wall_us();
-}
-
-/* A new site in the list; keys that nobody can use any more give up their places. NULL: full. */
-static struct site_config *add(struct order *order, struct config *config)
-{
-	for (size_t i = config->n_sites; i-- > 0;)
-		if (is_old(&config->sites[i]))
-			remove_at(config, i);
-	if (config->n_sites == SITES_MAX) {
-		(void)order_refuse(
-			order, "busy",
-			"another site was paired just now, and the cluster can have no more");
-		return NULL;
+		if (h->id == id)
+			return h;
+		if (site_by_id(api->host->config, h->id) < 0)
+			free = h;
 	}
-	config->sites[config->n_sites] =
-		(struct site_config){.line = 1, .id = order_new_id(config)};
-	order->id = config->sites[config->n_sites].id;
-	return &config->sites[config->n_sites++];
+	*free = (struct site_heard){.id = id};
+	return free;
 }
 
-static struct site_config *find_or_add(struct order *order, struct config *config)
+/* Has the manager go on with a call, by other parameters, which are taken over. */
+static void go_on(struct api *api, struct ctl_call *call, const char *order, json_t *parameters)
 {
-	int i = site_by_id(config, order->id);
+	struct asking asking = {.lane = LANE_ORDER};
 
-	return i < 0 ? add(order, config) : &config->sites[i];
-}
-
-static int set_notes(struct order *order, struct site_config *site)
-{
-	const char *notes = text_of(order->parameters, "notes");
-
-	if (notes && strlen(notes) > NOTES_MAX)
-		return order_refuse(order, "bad-value", "notes have at most %d bytes", NOTES_MAX);
-	site->notes = (char *)(uintptr_t)notes;
-	return 0;
+	(void)snprintf(asking.method, sizeof asking.method, "%s", order);
+	manager_ask(api->manager, call, &asking, parameters);
 }
 
 /* This cluster has an address for sites, and room for one more. False: the call is answered. */
@@ -94,7 +51,7 @@ static bool has_room(const struct config *config, struct ctl_call *call)
 	unsigned int n = 0;
 
 	for (uint8_t i = 0; i < config->n_sites; i++)
-		n += !is_old(&config->sites[i]);
+		n += site_is_valid(&config->sites[i], clock_wall_us());
 	if (!config->site.address)
 		ctl_refuse(call, "not-ready",
 			   "this cluster has no address for other sites. Add to holdfast.conf, and "
@@ -120,44 +77,9 @@ static bool may_pair(const struct config *config, struct ctl_call *call)
 
 /* ---- SiteStart: a key ---- */
 
-/* The site is there from now on, and waits for who has the key. */
-static int offer(struct order *order, struct config *config)
-{
-	struct site_config *site = find_or_add(order, config);
-	json_t *p = order->parameters;
-	uint8_t seed[SITE_SECRET_BYTES];
-	struct site_key key;
-	char *text;
-
-	if (!site)
-		return -EINVAL;
-	site->uuid = (char *)(uintptr_t)text_of(p, "uuid");
-	site->secret = (char *)(uintptr_t)text_of(p, "secret");
-	site->key_here = true;
-	site->key_until_s = order->wall_s + SITE_KEY_VALID_S;
-	(void)snprintf(site->name, sizeof site->name, "waiting-%" PRIu32, site->id);
-	memcpy(order->object, site->name, NAME_SIZE);
-	if (hex_read(text_of(p, "seed"), SITE_SECRET_BYTES, seed) < 0)
-		return -EINVAL;
-	sites_make_key(config, site, seed, &key);
-	text = site_key_print(&key);
-	explicit_bzero(seed, sizeof seed);
-	explicit_bzero(&key, sizeof key);
-	(void)json_object_set_new(p, "key", text ? json_string(text) : json_null());
-	free(text);
-	return set_notes(order, site);
-}
-
-static json_t *reply_key(const struct order *order, uint64_t)
-{
-	return json_pack("{s:s, s:I}", "key", text_of(order->parameters, "key"), "id",
-			 (json_int_t)order->id);
-}
-
 void ctl_site_start(struct ctl_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
-	const struct order order = {.edit = offer, .reply = reply_key};
 	char uuid[SITE_UUID_SIZE], sealed[SITE_SEALED_SIZE], text[2 * SITE_SECRET_BYTES + 1];
 	uint8_t random[16 + SITE_SECRET_BYTES];
 	json_t *p;
@@ -175,8 +97,7 @@ void ctl_site_start(struct ctl_call *call, json_t *parameters, void *userdata)
 		      "notes", json_object_get(parameters, "notes"));
 	explicit_bzero(random, sizeof random);
 	explicit_bzero(text, sizeof text);
-	order_enter(api, call, p, &order);
-	json_decref(p);
+	go_on(api, call, "site-offer", p);
 }
 
 /* ---- SiteComplete: the key of another site ---- */
@@ -208,27 +129,6 @@ static const struct site_config *find_cluster(const struct config *config, const
 		    strcmp(config->sites[i].cluster_uuid, uuid) == 0)
 			return &config->sites[i];
 	return NULL;
-}
-
-/* The site is paired: here at once, and there with the first word of this cluster. */
-static int complete(struct order *order, struct config *config)
-{
-	struct site_config *site = find_or_add(order, config);
-	json_t *p = order->parameters;
-
-	if (!site)
-		return -EINVAL;
-	site->uuid = (char *)(uintptr_t)text_of(p, "pair_uuid");
-	site->secret = (char *)(uintptr_t)text_of(p, "secret");
-	if (set_notes(order, site) < 0 || site_take(order, config, site) < 0)
-		return -EINVAL;
-	memcpy(order->object, site->name, NAME_SIZE);
-	return 0;
-}
-
-static json_t *reply_completed(const struct order *order, uint64_t job)
-{
-	return json_pack("{s:I, s:I}", "job", (json_int_t)job, "id", (json_int_t)order->id);
 }
 
 void ctl_site_complete(struct ctl_call *call, json_t *parameters, void *userdata)
@@ -297,8 +197,6 @@ static void give_up(struct api *api, const json_t *parameters)
 
 void site_answered(struct api *api, const json_t *parameters)
 {
-	const struct order order = {
-		.kind = JOB_SITE_COMPLETE, .edit = complete, .reply = reply_completed};
 	json_t *theirs = json_object_get(json_object_get(parameters, "heard"), "parameters");
 	const char *text = text_of(theirs, "secret"), *uuid = text_of(theirs, "uuid");
 	const struct site_key *key = &api->site_pairing.key;
@@ -320,108 +218,7 @@ void site_answered(struct api *api, const json_t *parameters)
 	(void)json_object_del(p, "notes");
 	if (json_is_string(api->site_pairing.notes))
 		(void)json_object_set(p, "notes", api->site_pairing.notes);
-	order_enter(api, end_pairing(api), p, &order);
-	json_decref(p);
-}
-
-/* ---- SiteRemove ---- */
-
-static int drop(struct order *order, struct config *config)
-{
-	const struct site_config *site = find(order, config);
-
-	if (!site)
-		return 0; /* it has gone already */
-	if (count_pairs(config, site) > 0)
-		return order_refuse(order, "paired",
-				    "volumes are paired with site %s. To end their pairs: holdfast "
-				    "volume unpair NAME",
-				    site->name);
-	memcpy(order->object, site->name, NAME_SIZE);
-	remove_at(config, (size_t)(site - config->sites));
-	return 0;
-}
-
-void ctl_site_remove(struct ctl_call *call, json_t *parameters, void *userdata)
-{
-	struct api *api = userdata;
-	const char *name = text_of(parameters, "site");
-	struct order order = {.kind = JOB_SITE_REMOVE, .edit = drop};
-	int i = name ? site_find(api->host->config, name) : -EINVAL;
-
-	if (!name) {
-		ctl_reply_invalid(call, "site");
-	} else if (i < 0) {
-		ctl_reply_error(call, CTL_INTERFACE "NoSuchSite", json_pack("{s:s}", "site", name));
-	} else {
-		order.id = api->host->config->sites[i].id;
-		order_enter(api, call, NULL, &order);
-	}
-}
-
-/* ---- SiteList ---- */
-
-static const char *state_of(const struct site_config *site, const struct site_heard *heard,
-			    ha_time now, char message[static 320])
-{
-	message[0] = '\0';
-	if (!site->cluster_uuid) {
-		(void)snprintf(
-			message, 320, "%s",
-			site->key_until_s * USEC_PER_SEC > clock_wall_us()
-				? "its key is not used yet. At the other cluster: holdfast "
-				  "site pair --key"
-				: "its key was not used in time. To make a new one: holdfast "
-				  "site pair");
-		return "waiting";
-	}
-	if (site_is_connected(heard, now)) {
-		if (strcmp(heard->version, HOLDFAST_VERSION) == 0)
-			return "connected";
-		(void)snprintf(message, 320, "it has another version of Holdfast");
-		return "misconfigured";
-	}
-	if (heard->unknown)
-		(void)snprintf(message, 320,
-			       "it was removed there. To remove it here: holdfast site remove %s",
-			       site->name);
-	else
-		(void)snprintf(message, 320, "%s", heard->problem);
-	return heard->unknown ? "misconfigured" : "disconnected";
-}
-
-static json_t *site_json(struct api *api, const struct site_config *site, ha_time now)
-{
-	const struct site_heard *heard = site_heard(api, site->id);
-	char message[320], address[SITE_PLACE_SIZE] = "";
-	const char *state = state_of(site, heard, now, message);
-	bool connected = site_is_connected(heard, now);
-
-	if (site->addresses && site->addresses[0])
-		site_place_print(site->addresses[0], site->port, address);
-	return status_json(
-		site, .name = site->name, .id = site->id, .state = state, .address = address,
-		.latency_us = connected ? heard->latency_us : STATUS_NONE,
-		.volumes = count_pairs(api->host->config, site), .version = heard->version,
-		.uuid = site->uuid, .cluster_uuid = site->cluster_uuid ? site->cluster_uuid : "",
-		.message = *message ? message : NULL, .notes = site->notes ? site->notes : "");
-}
-
-void ctl_site_list(struct ctl_call *call, json_t *, void *userdata)
-{
-	struct api *api = userdata;
-	const struct config *config = api->host->config;
-	char address[SITE_PLACE_SIZE] = "";
-	json_t *list = json_array();
-	ha_time now = clock_boot();
-
-	for (uint8_t i = 0; i < config->n_sites; i++)
-		(void)json_array_append_new(list, site_json(api, &config->sites[i], now));
-	if (config->site.address)
-		site_place_print(config->site.address, config->site.port, address);
-	ctl_reply_checked(call, json_pack("{s:s, s:s, s:o}", "cluster_uuid",
-					  config->managed.uuid ? config->managed.uuid : "",
-					  "address", address, "sites", list));
+	go_on(api, end_pairing(api), "site-complete", p);
 }
 
 /* ---- time ---- */
@@ -443,31 +240,17 @@ static void tell_change(struct api *api, const struct site_config *site, bool sa
 	host_say(api->host, connected ? EVENT_SITE_CONNECTED : EVENT_SITE_LOST, 0, 0, text);
 }
 
-static int renew(struct order *order, struct config *config)
-{
-	struct site_config *site = find(order, config);
-	const char *former = text_of(order->parameters, "former");
-
-	if (site && site->secret && strcmp(site->secret, former) == 0)
-		site->secret = (char *)(uintptr_t)text_of(order->parameters, "secret");
-	return 0;
-}
-
 /* After `keygen --rotate`, before the former key is forgotten. */
 static void seal_anew(struct api *api, const struct site_config *site)
 {
-	const struct order order = {.edit = renew, .id = site->id};
 	uint8_t secret[SITE_SECRET_BYTES];
 	char sealed[SITE_SEALED_SIZE];
-	json_t *p;
 
-	if (orders_busy(api->orders) || sites_unseal(api->sites, site->secret, secret) != 1)
-		return;
-	if (sites_seal(api->sites, secret, sealed) >= 0) {
-		p = json_pack("{s:s, s:s}", "former", site->secret, "secret", sealed);
-		order_enter(api, NULL, p, &order);
-		json_decref(p);
-	}
+	if (!manager_is_changing(api->manager) &&
+	    sites_unseal(api->sites, site->secret, secret) == 1 &&
+	    sites_seal(api->sites, secret, sealed) >= 0)
+		manager_order(api->manager, "site-seal", site->id,
+			      json_pack("{s:s, s:s}", "former", site->secret, "secret", sealed));
 	explicit_bzero(secret, sizeof secret);
 }
 

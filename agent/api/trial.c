@@ -1,5 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#include "agent/api/trial.h"
+/*
+ * Faults that somebody makes only to see what happens (`holdfast drill`): a node that is stopped, a
+ * monitor that is told to fail. They end with the connection on which they were ordered, so
+ * whoever is killed leaves nothing behind. Only the node itself can be stopped in this way: it can
+ * end that also if it is alone.
+ */
+#include "agent/api/internal.h"
 
 #include "util/clock.h"
 
@@ -28,10 +34,9 @@ static bool find(const struct api *api, const struct trial *t, struct request *r
 	return i >= 0;
 }
 
-void trial_enter(struct api *api, struct ctl_call *call, json_t *parameters,
-		 const struct command *command)
+void trial_enter(struct api *api, struct ctl_call *call, const struct command *command)
 {
-	uint64_t token = api->commands.last_token + 1;
+	uint64_t token = api->last_token + 1;
 	struct trial *t = api->trials;
 
 	if (command->kind == REQUEST_NODE_STOP && command->target != api->host->self) {
@@ -54,8 +59,8 @@ void trial_enter(struct api *api, struct ctl_call *call, json_t *parameters,
 	if (command->kind == REQUEST_MONITOR_FAIL)
 		(void)snprintf(t->monitor, NAME_SIZE, "%s",
 			       api->host->config->monitors[command->object].name);
-	command_enter(api, call, parameters, *command);
-	if (api->commands.last_token < token) /* it was refused */
+	command_enter(api, call, *command);
+	if (api->last_token < token) /* it was refused */
 		*t = (struct trial){0};
 }
 
@@ -119,7 +124,7 @@ static void undo(struct api *api, struct trial *t)
 		return;
 	}
 	t->ends = true;
-	t->token = ++api->commands.last_token;
+	t->token = ++api->last_token;
 	event.request.kind = r.kind;
 	event.request.target = r.target;
 	event.request.group = r.group;

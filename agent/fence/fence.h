@@ -9,6 +9,7 @@
  */
 
 #include "agent/host.h"
+#include "include/board.h"
 #include "include/fence.h"
 
 struct fencing;
@@ -55,18 +56,6 @@ _must_check_ int fencing_order(struct fencing *fencing, const struct fence_order
 bool fencing_forget(struct fencing *fencing, const void *userdata);
 
 /* ---- what is shown ---- */
-
-enum fence_device_state { FENCE_DEVICE_UNKNOWN, FENCE_DEVICE_NORMAL, FENCE_DEVICE_ERROR };
-
-/* A device, perhaps with a plug, of a level of a target, and what its last check said. */
-struct fence_device {
-	uint8_t target, level;
-	char target_name[NAME_SIZE], device[NAME_SIZE], plug[NAME_SIZE];
-	enum fence_device_state state;
-	uint64_t checked_wall_us, took_us;
-	char text[FENCE_TEXT];
-	uint64_t last_off_us, longest_off_us;
-};
 
 /* An order that was carried out. */
 struct fence_record {

@@ -19,7 +19,6 @@
  *   hash CONFIG                 answers the hash of CONFIG, with what agents write as in the text
  *   fetch SOCKET NODE HASH      asks NODE for a text; answers it
  *   missing                     agent/machine/missing.h
- *   steps SOCKET                agent/peers/steps.h
  *
  * One that has worked on the disk stays for a moment: a configuration is mostly installed right
  * after it was kept.
@@ -34,7 +33,6 @@
 enum files_lane {
 	FILES_DISK,
 	FILES_NETWORK,
-	FILES_STEPS,
 	FILES_LANES_
 }; /* of each one job at a time */
 

@@ -92,7 +92,4 @@ _must_check_ int kernel_offer(const struct kernel_path *kernel, char ret[static 
 /* The lease is enforced on what `process` sends and receives; else `why` says why not. */
 bool kernel_holds(const struct kernel_path *kernel, pid_t process, char why[HB_ERROR_SIZE]);
 
-/* agent/api/kernel.c */
-json_t *kernel_status(const struct kernel_path *kernel);
-
 #endif

@@ -7,16 +7,8 @@
 #include "agent/machine/conflict.h"
 #include "agent/machine/kernel.h"
 #include "agent/machine/missing.h"
+#include "include/board.h"
 #include "include/store.h"
-
-/* What a node last said of an obstacle of a group; node NODE_NONE: why a start or stop of the group
- * failed last, anywhere. */
-#define OBSTACLE_WORDS_MAX 64 /* of more than that, only the kind is told */
-struct obstacle_word {
-	uint16_t group;
-	uint8_t node;
-	char text[EVENT_TEXT_SIZE]; /* "": free */
-};
 
 /* Whether clients reach a floating IP here, or would. */
 struct reach {
@@ -49,7 +41,5 @@ void obstacles_note(struct obstacles *obstacles, const struct event *event);
 /* Groups and resources have other numbers now. */
 void obstacles_reload(struct obstacles *obstacles);
 void obstacles_recall(struct obstacles *obstacles, struct store *store);
-/* What `node` said of its obstacle for `group`; NULL: not known. Good until the next event. */
-const char *obstacles_text(const struct obstacles *obstacles, uint16_t group, uint8_t node);
 
 #endif

@@ -48,10 +48,3 @@ void obstacles_note(struct obstacles *o, const struct event *event)
 	if (begins)
 		memcpy(word->text, event->text, sizeof word->text);
 }
-
-const char *obstacles_text(const struct obstacles *o, uint16_t group, uint8_t node)
-{
-	size_t i = find_word(o, group, node);
-
-	return i < OBSTACLE_WORDS_MAX ? o->words[i].text : NULL;
-}

@@ -81,14 +81,14 @@ bool arbiters_info(const struct arbiters *arbiters, size_t i, struct arbiter_inf
 
 	if (i >= arbiters->n)
 		return false;
-	*ret = (struct arbiter_info){.address = a->address,
-				     .state = a->state,
+	*ret = (struct arbiter_info){.state = a->state,
 				     .own = a->own,
 				     .since_wall_us = a->since_wall_us,
 				     .rtt_us = a->rtt_us,
 				     .percent = a->percent,
 				     .asked = a->asked,
 				     .answered = a->answered};
+	memcpy(ret->address, a->address, sizeof ret->address);
 	return true;
 }
 

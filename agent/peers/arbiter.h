@@ -9,6 +9,7 @@
  */
 
 #include "agent/host.h"
+#include "include/board.h"
 #include "include/net.h"
 
 struct arbiters;
@@ -22,21 +23,6 @@ void arbiters_reload(struct arbiters *arbiters);
 ha_time arbiters_deadline(const struct arbiters *arbiters);
 void arbiters_dispatch(struct arbiters *arbiters, ha_time now);
 
-enum arbiter_state {
-	ARBITER_UNKNOWN, /* it was just asked for the first time */
-	ARBITER_ANSWERS,
-	ARBITER_SILENT,
-};
-
-struct arbiter_info {
-	const char *address;
-	enum arbiter_state state;
-	bool own; /* it is an address of this node */
-	uint64_t since_wall_us;
-	uint64_t rtt_us; /* of its newest answer */
-	uint64_t asked, answered;
-	unsigned int percent; /* of the last regular questions, that were answered */
-};
 /* Arbiter `i`. False: there are fewer. */
 bool arbiters_info(const struct arbiters *arbiters, size_t i, struct arbiter_info *ret);
 

@@ -27,6 +27,12 @@ void companion_close(struct companion *c)
 	c->fd = -1;
 }
 
+void companion_end(struct companion *c)
+{
+	if (c->job)
+		proc_job_end(c->host->jobs, c->job);
+}
+
 /* *ret_theirs is to be closed once the process has its own. */
 static int open_socket(struct companion *c, int *ret_theirs)
 {

@@ -39,5 +39,7 @@ ha_time companion_deadline(const struct companion *companion);
 void companion_dispatch(struct companion *companion, ha_time now);
 /* Closes our end: the program ends, and is started again unless the agent ends too. */
 void companion_close(struct companion *companion);
+/* Ends a program that may hang; it is started again. */
+void companion_end(struct companion *companion);
 
 #endif

@@ -49,17 +49,6 @@ int sites_unseal(const struct site_process *p, const char *sealed, uint8_t ret[S
 	return sealed ? site_unseal(&p->keys, sealed, ret) : -EINVAL;
 }
 
-void sites_make_key(const struct config *config, const struct site_config *site,
-		    const uint8_t seed[SITE_SECRET_BYTES], struct site_key *ret)
-{
-	*ret = (struct site_key){.id = site->id};
-	(void)snprintf(ret->uuid, sizeof ret->uuid, "%s", site->uuid);
-	(void)snprintf(ret->cluster, sizeof ret->cluster, "%s", config->managed.uuid);
-	(void)snprintf(ret->name, sizeof ret->name, "%s", config->cluster_name);
-	site_place_print(config->site.address, config->site.port, ret->address);
-	site_key_fill(ret, seed);
-}
-
 void sites_volume_secret(const struct site_process *p, const struct site_config *site,
 			 const char *uuid, char ret[SITE_VOLUME_SECRET])
 {
@@ -122,7 +111,7 @@ static bool fill_link(const struct site_process *p, const struct site_config *si
 		fill_addresses(site, link);
 		return true;
 	}
-	sites_make_key(config, site, link->secret, &key);
+	site_make_key(config, site, link->secret, &key);
 	site_first_secret(&key, link->first);
 	explicit_bzero(&key, sizeof key);
 	return true;

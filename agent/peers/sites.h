@@ -6,7 +6,7 @@
  * the secrets that it needs for that. It runs where the configuration has an address for them. */
 
 #include "agent/host.h"
-#include "include/site.h"
+#include "include/pairs.h"
 
 struct site_process;
 
@@ -43,8 +43,5 @@ _must_check_ int sites_seal(const struct site_process *process,
 /* 1: it is to be sealed anew; -EINVAL: it cannot be read. */
 _must_check_ int sites_unseal(const struct site_process *process, const char *sealed,
 			      uint8_t ret[SITE_SECRET_BYTES]);
-/* The key that was made for a site which is not paired yet, out of its secret. */
-void sites_make_key(const struct config *config, const struct site_config *site,
-		    const uint8_t seed[SITE_SECRET_BYTES], struct site_key *ret);
 
 #endif

@@ -107,6 +107,11 @@ static const struct event_info rows[] = {
 	 "the clock of {origin} was set {0?forward|back} by {1time}{text}",
 	 "The time of day changed by 1 s or more at once. The cluster does not depend on it, but "
 	 "the times of events before and after this one do not fit together."},
+	{EVENT_MANAGER_ENDED, EVENT_NOTICE, "manager-ended", {"pause before the next start"},
+	 "holdfast-manager on {origin} has ended{text}. It is started again in {0time}. Services "
+	 "and failovers are not affected",
+	 "The process that answers questions has ended or hung. Questions wait for the next one. "
+	 "Reported once a minute at most."},
 	{EVENT_PORT_HELD, EVENT_ERROR, "port-held", {"port", "link"},
 	 "another program uses UDP port {0} of {origin}{text}. End it: until then {origin} has no "
 	 "heartbeats on link {1link}, and is out of the cluster if it has no other link",

@@ -55,6 +55,8 @@ STATES = {'Unknown', 'Normal', 'Caution', 'Error', 'Unused', 'Suspend', 'Online'
           'Offline Pending', 'Online Failure', 'Offline Failure'}  # all that a client knows
 seen_states = set()
 
+from trouble import Trouble
+
 
 class Failure(AssertionError):
     pass
@@ -246,8 +248,8 @@ class Cluster:
         self.groups = groups
         self.more = more      # monitors, exclusions
         self.agent = agent    # more keys of `agent`
+        self.trouble = None
         self.agents = {}      # node -> Popen
-        self.managers = {}    # likewise: holdfast-manager
         self.programs = {}  # nodes of another version, and where its programs are
         self.responders = {}  # node -> Popen
         self.processes = []
@@ -356,6 +358,8 @@ groups = {self.groups or self.default_groups()};
         for n in self.names:
             self.write_config(n)
             self.start_responder(n)
+        if os.environ.get('TROUBLE'):
+            self.trouble = Trouble(self, int(os.environ['TROUBLE']))
         if start:
             for n in self.names:
                 self.start(n)
@@ -366,29 +370,11 @@ groups = {self.groups or self.default_groups()};
 
     def start(self, node, programs=None):
         programs = programs or self.programs.get(node, BIN)
-        if node not in self.managers or self.managers[node].poll() is not None:
-            self.start_manager(node, programs)
         # `ip netns exec` has hidden the cgroups
         mounts = f'mount -t cgroup2 -o {self.cgroups()[1]} cgroup2 /sys/fs/cgroup; {self.own_mounts(node)}'
         self.agents[node] = self.spawn(node, ['sh', '-c', f'{mounts} exec "$@"',
                                               'sh', os.path.join(programs, 'holdfastd'), '--config', f'{self.dir}/{node}/conf',
                                               '--node', node], f'{node}.log')
-
-    def start_manager(self, node, programs=BIN):
-        """Returns when it listens: the agent's clients may ask for events at once."""
-        program = os.path.join(programs, 'holdfast-manager')
-        if os.path.exists(program):  # older versions have none
-            self.managers[node] = self.spawn_here([program, '--run-directory', f'{self.dir}/{node}/run'], f'{node}.log')
-            self.wait(f'the manager of {node}', lambda: self.manager_listens(node))
-
-    def manager_listens(self, node):
-        with socket.socket(socket.AF_UNIX) as s:
-            return s.connect_ex(f'{self.dir}/{node}/run/manager.sock') == 0
-
-    def kill_manager(self, node):
-        if node in self.managers:
-            self.managers[node].kill()
-            self.managers[node].wait()
 
     def own_mounts(self, node):
         """Commands that give a node files of its own."""
@@ -519,7 +505,6 @@ groups = {self.groups or self.default_groups()};
         """All processes and the links: what a dead server is."""
         self.cut(node)
         self.kill_agent(node)
-        self.kill_manager(node)
         self.responders[node].kill()
         self.responders[node].wait()
 
@@ -741,4 +726,6 @@ groups = {self.groups or self.default_groups()};
     def __exit__(self, kind, value, trace):
         if kind and kind is not KeyboardInterrupt:
             self.tail()
+        if self.trouble:
+            self.trouble.end()
         self.close()

@@ -1,106 +1,91 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The manager (docs/manager.md) may hang, starve and die: no service, failover or order depends on it."""
-import contextlib
+"""The manager (docs/manager.md) may hang, starve and die: no service or failover depends on it, and who asks gets his answer from the next one."""
 import os
 import random
-import resource
+import shutil
 import signal
-import threading
 
+import scenarios
+import trouble
 from hostile import epochs, watched
 from kernel import nothing_lost
-from lib import BIN, Cluster, Varlink
-from scenarios import check, failover, never_two, other
+from lib import BIN, Cluster
+from scenarios import check, other
 
 
-class Trouble(threading.Thread):
-    """Does one thing after another to the managers of all nodes, while they are asked."""
-
-    def __init__(self, c, seed):
-        super().__init__()
-        self.c, self.random, self.over, self.done = c, random.Random(seed), threading.Event(), []
-
-    def starve(self, manager):
-        os.sched_setscheduler(manager.pid, os.SCHED_IDLE, os.sched_param(0))
-        resource.prlimit(manager.pid, resource.RLIMIT_AS, (1 << 23, 1 << 23))
-
-    def run(self):
-        with contextlib.ExitStack() as clients:
-            while not self.over.wait(self.random.uniform(0, 0.05)):
-                node = self.random.choice(self.c.names)
-                manager = self.c.managers[node]
-                if manager.poll() is not None:
-                    self.c.start_manager(node)  # as systemd does
-                    continue
-                what = self.random.choice(['kill', 'freeze', 'starve', 'ask', 'ask', 'ask'])
-                self.done.append(what)
-                if what == 'kill':
-                    manager.kill()
-                elif what == 'freeze':
-                    manager.send_signal(signal.SIGSTOP)
-                elif what == 'starve':
-                    self.starve(manager)
-                elif len(self.done) < 200:
-                    with contextlib.suppress(OSError):  # a node may be off
-                        clients.enter_context(Varlink(self.c.socket(node))).send('io.holdfast.Agent.Explain')
-
-    def __enter__(self):
-        self.start()
-        return self
-
-    def __exit__(self, *_):
-        self.over.set()
-        self.join()
-
-
-def follower_goes_on(c, node):
-    """Also when systemd ends all processes of the manager, since it starts that again."""
-    def seen():
-        with open(f'{c.dir}/follower.log', encoding='utf-8') as f:
-            return len(f.readlines())
-    c.kill_manager(node)  # it may be frozen
-    c.start_manager(node)
-    c.spawn_here([os.path.join(BIN, 'holdfast'), '--socket', c.socket(node), 'events', '--follow', '-n', '3'], 'follower.log')
-    c.wait('the newest events', lambda: seen() >= 3)
-    os.killpg(c.managers[node].pid, signal.SIGKILL)
-    c.managers[node].wait()
-    c.start_manager(node)
-    before = seen()
-    c.cli(node, 'cluster', 'suspend')
-    c.wait('one more event', lambda: seen() > before)
-    c.cli(node, 'cluster', 'resume')
+def manager_of(c, node):
+    return c.wait(f'the manager of {node}', lambda: trouble.find_manager(c.agents[node].pid))
 
 
 def manager_dies(tag):
-    """Killed, frozen and starved by chance, with questions in hand: nothing happens to the service, and failovers and orders go on."""
-    seed = int(os.environ.get('SEED') or random.randrange(1 << 30))
+    """After each kind of trouble the very next command is answered; the service sees nothing, and who follows the events goes on."""
+    def followed():
+        with open(f'{c.dir}/follower.log', encoding='utf-8') as f:
+            return len(f.readlines())
     with Cluster(tag=tag).up() as c:
         owner, w = c.wait_stable(), watched(c)
-        begin, before = w.now(), epochs(c)
-        with Trouble(c, seed) as trouble:
-            c.wait('each kind of trouble', lambda: {'kill', 'freeze', 'starve'} <= set(trouble.done) and len(trouble.done) > 40)
-            silence = nothing_lost(c, w, begin)
-            check(epochs(c) == before and c.holders() == [owner], f'something happened (SEED={seed})')
-            for _ in range(3):
-                owner = other(c, owner)
-                c.cli(owner, 'group', 'move', 'web', owner, '--wait')
-                check(c.holders() == [owner], f'it was not moved (SEED={seed})')
-            owner, heir, outage, _ = failover(c, c.cut)
-            c.mend(owner)
-            c.wait_stable()
-            check(c.holders() == [heir], f'the group must stay where it is (SEED={seed})')
-        never_two(w, begin, w.now())
-        follower_goes_on(c, heir)
+        begin, before, asked = w.now(), epochs(c), other(c, owner)
+        c.spawn_here([os.path.join(BIN, 'holdfast'), '--socket', c.socket(asked), 'events', '--follow', '-n', '3'], 'follower.log')
+        c.wait('the newest events', lambda: followed() >= 3)
+        for what, make in trouble.TROUBLES.items():
+            for command in (['status'], ['explain']):
+                manager = manager_of(c, asked)
+                make(manager)
+                said = c.cli(asked, *command, check=False)
+                check(said.returncode == 0, f'{command} after {what}: {said.stdout}{said.stderr}')
+                check(manager_of(c, asked) != manager, f'the manager was not replaced after {what}')
+        silence = nothing_lost(c, w, begin)
+        check(epochs(c) == before and c.holders() == [owner], 'something happened')
+        check('holdfast-manager on' in c.cli(asked, 'events').stdout, 'no event tells of it')
+        lines = followed()
+        for make in trouble.TROUBLES.values():
+            make(manager_of(c, asked))
+            owner = other(c, owner)
+            c.cli(asked, 'group', 'move', 'web', owner, '--wait')
+            check(c.holders() == [owner], 'it was not moved')
+        c.wait('the follower to tell of the moves', lambda: followed() > lines)
+        return f'each question was answered; longest silence {silence:.0f} ms'
+
+
+def manager_troubled(tag):
+    """All failovers, with their own limits, while managers are killed, frozen and starved by chance."""
+    seed = int(os.environ.get('SEED') or random.randrange(1 << 30))
+    failovers = [s for s in scenarios.ALONE if s is not scenarios.thirty_two]
+    for i, scenario in enumerate(failovers):
+        os.environ['TROUBLE'] = str(seed + i)
+        try:
+            scenario(tag)
+        except Exception:
+            print(f'e2e: in {scenario.__name__}, SEED={seed}')
+            raise
+    check(all(trouble.done[what] for what in trouble.TROUBLES), f'too little was done to them: {dict(trouble.done)}')
+    return f'{len(failovers)} scenarios; managers: {dict(trouble.done)}'
+
+
+def manager_upgraded(tag):
+    """The file of the manager is replaced by one that cannot work with this agent, which keeps to its own. Without any, commands still take effect."""
+    with Cluster(tag=tag).up(start=False) as c:
+        programs = f'{c.dir}/programs'
+        os.mkdir(programs)
+        for name in os.listdir(BIN):
+            (shutil.copy if name in ('holdfastd', 'holdfast-manager') else os.symlink)(os.path.realpath(f'{BIN}/{name}'), f'{programs}/{name}')
         for n in c.names:
-            c.kill_manager(n)
-            said = c.cli(n, 'explain', 'web', check=False)
-            check('systemctl restart holdfast-manager' in said.stderr, f'{n} does not say what is missing: {said.stdout}{said.stderr}')
-            c.wait(f'the status of {n} to warn', lambda n=n: 'holdfast-manager does not run' in str(c.status(n)['warnings']))
-            c.start_manager(n)
-            c.wait(f'the status of {n} to be content', lambda n=n: 'holdfast-manager' not in str(c.status(n)['warnings']))
-            c.wait(f'{n} to tell the story', lambda n=n: f'from {owner} to {heir}' in c.cli(n, 'explain', 'web', check=False).stdout)
-        return f'{len(trouble.done)} troubles: no reply lost, longest silence {silence:.0f} ms; then outage {outage:.0f} ms'
+            c.start(n, programs)
+        owner = c.wait_stable()
+        shutil.copy('/bin/false', f'{programs}/new')
+        os.rename(f'{programs}/new', f'{programs}/holdfast-manager')
+        os.kill(manager_of(c, owner), signal.SIGKILL)
+        c.cli(owner, 'status')
+
+        alone = other(c, owner)
+        c.agents[alone].terminate()
+        c.agents[alone].wait()
+        c.start(alone, programs)
+        c.wait('its refusal', lambda: 'holdfast-manager does not answer' in c.cli(alone, 'status', check=False).stderr)
+        c.wait('a command without a manager', lambda: c.cli(alone, 'group', 'move', 'web', alone, check=False).returncode == 0)
+        c.wait('the group to move', lambda: c.holders() == [alone])
+        return 'the former manager was started again; a node without one took a command'
 
 
-ALL = []
-ALONE = [manager_dies]
+ALL = [manager_upgraded]
+ALONE = [manager_dies, manager_troubled]

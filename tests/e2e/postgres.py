@@ -173,7 +173,6 @@ class Databases(Cluster):
             self.send(node, '', signal.SIGKILL)
         self.agents[node].wait()
         self.responders[node].wait()
-        self.kill_manager(node)
 
     def kept(self, node):
         return glob.glob(f'{self.data(node)}.kept-*')

@@ -11,7 +11,6 @@ from scenarios import check, never_two, other
 def replace_state(c, node, copy=None):
     """Packages purged and installed anew: same name, same key, no state; or one from a backup."""
     state = f'{c.dir}/{node}/state'
-    c.kill_manager(node)
     shutil.rmtree(state)
     shutil.rmtree(f'{c.dir}/{node}/run')
     os.makedirs(f'{c.dir}/{node}/run')

@@ -348,8 +348,6 @@ def two_by_the_manual(tag):
         def healthy(node):
             return c.on(node, os.path.join(BIN, 'holdfast'), 'status', check=False).stdout.startswith('healthy: all groups are online')
         c.wait('both to be healthy', lambda: all(healthy(n) for n in c.names))
-        for n in c.names:  # systemd starts it with the agent
-            c.spawn(n, ['nsenter', '-t', str(c.responders[n].pid), '-m', os.path.join(BIN, 'holdfast-manager')], f'{n}.log')
         owner = next(n for n in c.names if c.has(n))
         heir = next(n for n in c.names if n != owner)
         c.run_in('c', 'ping', '-c', '1', '-W', '5', c.ADDRESS)

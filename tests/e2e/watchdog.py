@@ -229,7 +229,6 @@ def inherit(c, node):
             env={**c.env, 'HOLDFAST_WATCHDOG_FD': str(fd)})
     c.processes.append(c.agents[node])
     os.close(fd)
-    c.start_manager(node)
 
 
 def watchdog_inherited(tag):

@@ -46,19 +46,13 @@ hook_move() { # FROM TO
 }
 
 hook_events() { # what each node has done or seen itself
-	local n manager told
+	local n
 	for n in $NODES; do
-		"$BUILD/bin/holdfast-manager" --run-directory "$WORK/$n/run" >/dev/null 2>&1 & # which answers
-		manager=$!
-		for _ in $(seq 50); do
-			told=$("$BUILD/bin/holdfast" --socket "$WORK/$n/sock" events --json -n 200 2>/dev/null) && echo "$told" && break
-			sleep 0.1
-		done | python3 -c '
+		"$BUILD/bin/holdfast" --socket "$WORK/$n/sock" events --json -n 200 2>/dev/null | python3 -c '
 import json, sys
 for e in json.loads(sys.stdin.read() or "{}").get("events", []):
     if e["origin"] == sys.argv[1]:
         print(e["wall_us"] / 1e6, e["origin"], e["name"])' "$n"
-		kill "$manager"
 	done
 }
 

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_MANAGE_FOLLOW_H
+#define HF_MANAGE_FOLLOW_H
+
+#include "manage/question.h"
+
+#define COMMAND_TEXT 160
+
+struct followed {
+	struct command;
+	ha_time stuck_since; /* something is in its way, and nothing is going on; zero: not so */
+};
+
+enum outcome {
+	OUTCOME_RUNNING,
+	OUTCOME_DONE,
+	OUTCOME_FAILED,
+	OUTCOME_REPLACED /* by a later command: counts as failed */
+};
+/* How far the command is at q->now, also as a sentence in `text`. */
+enum outcome command_look(const struct question *q, struct followed *c, char text[COMMAND_TEXT]);
+
+#endif

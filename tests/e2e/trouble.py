@@ -1,0 +1,52 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Kills, freezes and starves the managers of a cluster by chance (docs/manager.md). `TROUBLE=SEED tests/e2e/run` does so in every scenario."""
+import collections
+import contextlib
+import os
+import random
+import resource
+import signal
+import threading
+
+done = collections.Counter()  # by this process
+
+
+def find_manager(agent):
+    """The one that lasts: a child of the agent's process that starts programs. None: there is none just now."""
+    parents, managers = {}, []
+    for pid in map(int, filter(str.isdigit, os.listdir('/proc'))):
+        with contextlib.suppress(OSError), open(f'/proc/{pid}/stat', encoding='utf-8', errors='replace') as f:
+            name, _, rest = f.read().partition('(')[2].rpartition(') ')
+            parents[pid] = int(rest.split()[1])
+            if name == 'holdfast-manage' and rest[0] != 'Z':
+                managers.append(pid)
+    return next((pid for pid in managers if parents.get(parents[pid]) == agent), None)
+
+
+def starve(pid):
+    os.sched_setscheduler(pid, os.SCHED_IDLE, os.sched_param(0))
+    resource.prlimit(pid, resource.RLIMIT_AS, (1 << 23, 1 << 23))
+
+
+TROUBLES = {'kill': lambda pid: os.kill(pid, signal.SIGKILL), 'freeze': lambda pid: os.kill(pid, signal.SIGSTOP), 'starve': starve}
+
+
+class Trouble(threading.Thread):
+    def __init__(self, cluster, seed):
+        super().__init__(daemon=True)
+        self.cluster, self.random, self.over = cluster, random.Random(seed), threading.Event()
+        self.start()
+
+    def run(self):
+        while not self.over.wait(self.random.uniform(0, 1)):
+            agents = list(self.cluster.agents.values())
+            manager = find_manager(self.random.choice(agents).pid) if agents else None
+            what = self.random.choice(list(TROUBLES))
+            if manager:
+                with contextlib.suppress(ProcessLookupError):
+                    TROUBLES[what](manager)
+                    done[what] += 1
+
+    def end(self):
+        self.over.set()
+        self.join()
