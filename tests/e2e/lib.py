@@ -19,6 +19,7 @@ import tempfile
 import time
 
 import execs
+from trouble import Trouble
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.join(TOP, os.environ.get('BUILD', 'build'))
@@ -54,8 +55,6 @@ esac
 STATES = {'Unknown', 'Normal', 'Caution', 'Error', 'Unused', 'Suspend', 'Online', 'Offline', 'Online Pending',
           'Offline Pending', 'Online Failure', 'Offline Failure'}  # all that a client knows
 seen_states = set()
-
-from trouble import Trouble
 
 
 class Failure(AssertionError):
