@@ -18,7 +18,6 @@ enum cli_exit {
 	CLI_UNSAFE = 3,	  /* unprotected, or no quorum */
 	CLI_NO_AGENT = 4, /* the agent cannot be reached */
 	CLI_USAGE = 64,
-	CLI_REFUSED = 65, /* of an order of holdfastd: asked again a node would say the same */
 	CLI_DENIED = 77,
 	CLI_TIMEOUT = 124,
 };

@@ -195,7 +195,6 @@ static const struct cli_option apply_options[] = {
 	{"dry-run", 0, NULL, "check it on all nodes and show what would change"},
 	{"offline", 0, NULL, "check it and put it in place on a node where holdfastd does not run"},
 	{"config", 0, "PATH", "with --offline: the file to replace"},
-	{"managed", 0, "HASH", "the file has only what holdfastd writes itself; for its own use"},
 	{0},
 };
 

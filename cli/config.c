@@ -2,7 +2,7 @@
 /* config check, show, export and diff; import, beside, changeover. */
 #include "cli/call.h"
 
-#include "cli/target.h"
+#include "cli/config.h"
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/status.h"

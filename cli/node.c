@@ -3,7 +3,7 @@
  * J8). */
 #include "cli/call.h"
 #include "cli/change.h"
-#include "cli/target.h"
+#include "cli/config.h"
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/status.h"

@@ -2,7 +2,7 @@
 /* postgres create and promote (docs/postgres.md). */
 #include "cli/call.h"
 #include "cli/change.h"
-#include "cli/target.h"
+#include "cli/config.h"
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/status.h"

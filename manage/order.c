@@ -1,19 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "manage/order.h"
 
-#include "include/proc.h"
+#include "include/transaction.h"
 #include "util/clock.h"
-#include "util/file.h"
-#include "util/program.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
-#include <sysexits.h>
 
-#define LIMIT_US    (180 * USEC_PER_SEC) /* of one run of `config apply` */
-#define PATIENCE_US (20 * USEC_PER_SEC)	 /* another change may come first again and again */
+#define PATIENCE_US (20 * USEC_PER_SEC) /* another change may come first again and again */
 #define AGAIN_US    (500 * USEC_PER_MSEC)
 
 /* ---- for edits ---- */
@@ -120,58 +116,48 @@ static bool changes(const struct question *q, const char *managed)
 	return !same;
 }
 
-/* By the same program as for people: it asks every node. */
-static struct proc_end apply(const struct question *q, const char *managed)
+/* False: a node was silent, or busy, and is to be asked again. The order is refused if one has
+ * refused it, or if it is `late` for that. */
+static bool apply(struct question *q, const char *managed, bool late)
 {
-	char path[PATH_MAX], hash[17], said[4096];
-	const char *const argv[] = {
-		path,	 "config",	  "apply",    "/dev/stdin",	      "--managed", hash,
-		"--yes", "--stop-groups", "--socket", q->config->socket_path, NULL};
-	_cleanup_close_ int text = file_in_memory("holdfast-order", managed, strlen(managed));
-	const struct proc_program program = {.argv = (char *const *)argv,
-					     .input = text,
-					     .limit_us = LIMIT_US,
-					     .ends_with_us = true};
-	struct proc_output output = {.data = said, .size = sizeof said};
-	struct proc_watch watch;
-	int r = text < 0 ? text : program_find("holdfast", path);
+	char base[17], why[TRANSACTION_WHY];
+	struct transaction t = {.socket = q->config->socket_path,
+				.status = or_end(status_of(q, NULL)),
+				.text = managed,
+				.base = base};
+	bool refused;
+	int r;
 
-	if (r < 0)
-		refuse("failed", "%s", strerror(-r));
-	(void)snprintf(hash, sizeof hash, "%016" PRIx64, q->config->hash);
-	proc_watch_start(&watch, &program, &output);
-	proc_watch_wait(&watch);
-	proc_find_reason(said, output.n, "holdfast: ", watch.end.text);
-	return watch.end;
+	(void)snprintf(base, sizeof base, "%016" PRIx64, q->config->hash);
+	r = transaction_prepare(&t);
+	if (r >= 0 && !transaction_is_needless(&t)) {
+		r = transaction_check(&t);
+		r = r < 0 ? r : transaction_commit(&t);
+	}
+	refused = r < 0 && (t.refused || late);
+	memcpy(why, t.why, sizeof why);
+	transaction_done(&t);
+	if (refused)
+		refuse("failed", "%s", why);
+	return r >= 0;
 }
 
 void order_carry_out(struct question *q, struct order *order, order_edit *edit)
 {
-	ha_time begun;
+	ha_time until;
 
 	if (!q->own && !q->facts->quorate)
 		refuse(answer_code_to_string(ANSWER_NO_QUORUM),
 		       "command refused, this node has no quorum");
 	take_turn(LANE_CHANGE);
-	begun = clock_boot();
+	until = ha_time_add(clock_boot(), PATIENCE_US);
 	order->q = q;
 	order->wall_s = clock_wall_us() / USEC_PER_SEC;
 	for (look(q);; look(q)) {
 		_cleanup_free_ char *managed = make(order, edit);
-		struct proc_end end;
 
-		if (!changes(q, managed))
+		if (!changes(q, managed) || apply(q, managed, ha_time_reached(until, clock_boot())))
 			return;
-		end = apply(q, managed);
-		if (proc_is_good(&end))
-			return;
-		/* A node that was silent, or busy, is asked again; one that has refused is not. */
-		if ((end.how == PROC_EXITED && end.code == EX_DATAERR) ||
-		    ha_time_since(clock_boot(), begun) >= PATIENCE_US)
-			refuse("failed", "%s",
-			       *end.text
-				       ? end.text
-				       : "the nodes did not accept the change of the configuration");
 		(void)usleep(AGAIN_US);
 	}
 }

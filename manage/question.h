@@ -94,6 +94,8 @@ void *or_end(void *memory);
 
 /* status.c */
 question_fn answer_status, answer_ratio;
+/* With the lists that the array `only` names; NULL: with all. */
+json_t *status_of(const struct question *q, const json_t *only);
 json_t *status_nodes(const struct config *config, node_mask nodes);
 
 /* objects.c: a row of the status each */

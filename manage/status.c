@@ -216,7 +216,7 @@ static json_t *head_json(const struct question *q)
 
 /* ---- the methods ---- */
 
-json_t *answer_status(struct question *q)
+json_t *status_of(const struct question *q, const json_t *only)
 {
 	const struct config *config = q->config;
 	const struct {
@@ -232,11 +232,8 @@ json_t *answer_status(struct question *q)
 		{"volumes", config->n_volumes, status_volume},
 		{"databases", config->n_databases, status_database},
 	};
-	const json_t *only = given(q, "lists");
 	json_t *status = or_end(head_json(q));
 
-	if (only && !json_is_array(only))
-		refuse_invalid("lists");
 	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
 		json_t *rows = json_array();
 
@@ -246,7 +243,14 @@ json_t *answer_status(struct question *q)
 			(void)json_array_append_new(rows, or_end(lists[i].row(q, k)));
 		(void)json_object_set_new(status, lists[i].name, rows);
 	}
-	return json_pack("{s:o}", "status", status);
+	return status;
+}
+
+json_t *answer_status(struct question *q)
+{
+	if (given(q, "lists") && !json_is_array(given(q, "lists")))
+		refuse_invalid("lists");
+	return json_pack("{s:o}", "status", status_of(q, given(q, "lists")));
 }
 
 json_t *answer_ratio(struct question *q)

@@ -18,7 +18,7 @@ _holdfast() {
 			skip=
 		else
 			case $word in
-			--socket|--address|--standby|--data-directory|--keep-for|--host|-h|--output|-o|--timeout|--since|--lines|-n|--severity|--event|--server|--by|--monitor|--config|--log|--down|--cut|--leave|--fail|--program-time|--for|--state|--save|--name|--cluster|--nodes|--keep|--managed|--ip|--arbiter|--bmc|--bmc-user|--bmc-password)
+			--socket|--address|--standby|--data-directory|--keep-for|--host|-h|--output|-o|--timeout|--since|--lines|-n|--severity|--event|--server|--by|--monitor|--config|--log|--down|--cut|--leave|--fail|--program-time|--for|--state|--save|--name|--cluster|--nodes|--keep|--ip|--arbiter|--bmc|--bmc-user|--bmc-password)
 				[[ $word = -n && ${words[0]-} = status ]] || skip=1 ;;
 			-*) view=$word ;;
 			*) words+=("$word") ;;
@@ -78,7 +78,7 @@ _holdfast() {
 	"drill "*) options="--by --monitor --back --force --yes --timeout" ;;
 	"may reboot") options="--take --release --wait --timeout" ;;
 	"config check") options="--print" ;;
-	"config apply") options="--yes -y --stop-groups --leave-running --dry-run --offline --config --managed" ;;
+	"config apply") options="--yes -y --stop-groups --leave-running --dry-run --offline --config" ;;
 	"config export") options="--yes -y" ;;
 	"disk init") options="--name --cluster --force" ;;
 	"keygen "*) options="--rotate" ;;

@@ -159,7 +159,6 @@ complete -c holdfast -n '__holdfast_in config apply' -l leave-running -d 'remove
 complete -c holdfast -n '__holdfast_in config apply' -l dry-run -d 'show what would change'
 complete -c holdfast -n '__holdfast_in config apply' -l offline -d 'where no agent runs'
 complete -c holdfast -n '__holdfast_in config apply' -l config -r -F -d 'with --offline: the file that is replaced'
-complete -c holdfast -n '__holdfast_in config apply' -l managed -x -d 'for holdfastd'
 complete -c holdfast -n '__holdfast_in config export' -s y -l yes -d 'replace the file'
 complete -c holdfast -n '__holdfast_at disk' -a 'init status dump wipe'
 complete -c holdfast -n '__holdfast_at disk init' -F

@@ -95,10 +95,17 @@ def age_keys(c, node):
     def apply():
         """Refused while the cluster changes to another one: then that one is aged."""
         managed = text().partition('managed = {')
-        with open(f'{c.dir}/aged', 'w', encoding='utf-8') as f:
-            f.write(managed[1] + re.sub('key_until = "20..', 'key_until = "2020', managed[2]))
-        return c.cli(node, 'config', 'apply', f'{c.dir}/aged', '--managed', c.status(node)['config_hash'], '--yes', check=False).returncode == 0
+        aged, base = managed[1] + re.sub('key_until = "20..', 'key_until = "2020', managed[2]), c.status(node)['config_hash']
+        for n in c.names:
+            with Varlink(c.socket(n)) as agent:
+                agent.call('ConfigPut', id='aged', offset=0, text=aged)
+                prepared = agent.call('ConfigPrepare', id='aged', base=base)
+            if 'error' in prepared:
+                return False
+        with Varlink(c.socket(node)) as agent:
+            return 'error' not in agent.call('ConfigCommit', hash=prepared['parameters']['hash'])
     c.wait('the key to be aged', apply)
+    c.wait('all to have it', lambda: all(c.status(n)['config_pending'] is None for n in c.names))
 
 
 def pair_sites(_):

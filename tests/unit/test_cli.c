@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The command line, what completes it, and commands that need no agent. */
 #include "tests/unit/cli_world.h"
-#include "cli/target.h"
+#include "include/transaction.h"
 
 #include <limits.h>
 
@@ -349,9 +349,9 @@ TEST(parts_of_a_text)
 			memcpy(text + n, fill[i], one);
 			n += one;
 		}
-		part = target_part(text, n);
+		part = transaction_part(text, n);
 		assert_int_equal(part % one, 0);
-		assert_int_equal(target_part(text, 5 * one), 5 * one);
+		assert_int_equal(transaction_part(text, 5 * one), 5 * one);
 		json_t *string = json_stringn(text, part);
 		json = json_dumps(string, JSON_ENCODE_ANY | JSON_ENSURE_ASCII);
 		assert_non_null(json);
@@ -360,7 +360,7 @@ TEST(parts_of_a_text)
 		json_decref(string);
 	}
 	memset(text, 'a', sizeof text);
-	assert_in_range(target_part(text, sizeof text), 50000, CTL_MESSAGE_MAX);
+	assert_in_range(transaction_part(text, sizeof text), 50000, CTL_MESSAGE_MAX);
 }
 
 int main(void)
