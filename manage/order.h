@@ -105,7 +105,7 @@ question_fn site_offer, site_complete, site_remove, answer_site_list;
 order_edit site_seal_anew, site_update;
 
 question_fn pair_start, pair_complete, pair_modify, pair_switch, pair_remove;
-question_fn pair_take, pair_follow;
+question_fn pair_take, pair_switch_along;
 order_edit pair_bind, pair_end, pair_stay, pair_take_step, pair_adopt_mode, pair_keep, pair_settle;
 job_look pair_job_look;
 /* The member `pair` of a volume; null: it has none. */

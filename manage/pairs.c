@@ -504,7 +504,7 @@ json_t *pair_switch(struct question *q)
 }
 
 /* The same two, as orders of holdfastd. */
-json_t *pair_follow(struct question *q)
+json_t *pair_switch_along(struct question *q)
 {
 	return order_job(q, order_for(q, q->id, given_flag(q, "here")), switch_over,
 			 JOB_PAIR_SWITCH);

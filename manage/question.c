@@ -55,7 +55,7 @@ static const struct {
 	{"site-seal", .edit = site_seal_anew},
 	{"site-update", .edit = site_update},
 	{"pair-take", .answer = pair_take},
-	{"pair-switch", .answer = pair_follow},
+	{"pair-switch", .answer = pair_switch_along},
 	{"pair-bind", .edit = pair_bind},
 	{"pair-end", .edit = pair_end},
 	{"pair-stay", .edit = pair_stay},
