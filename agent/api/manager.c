@@ -199,6 +199,7 @@ static void take_word(struct asked *a, const struct word *word)
 		a->waits = true;
 		break;
 	case WORD_JOB_BEGINS:
+		a->acts = true;
 		a->job = jobs_begin(api, (const struct asking *)a, word);
 		answer(a, a->job);
 		break;
