@@ -238,10 +238,11 @@ json_t *answer_status(struct question *q)
 	if (only && !json_is_array(only))
 		refuse_invalid("lists");
 	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
-		json_t *rows = json_array();
+		json_t *rows;
 
 		if (only && !names_have(only, lists[i].name))
 			continue;
+		rows = json_array();
 		for (size_t k = 0; k < lists[i].n; k++)
 			(void)json_array_append_new(rows, or_end(lists[i].row(q, k)));
 		(void)json_object_set_new(status, lists[i].name, rows);
