@@ -18,6 +18,10 @@ $(STORIES:%=$(B)/obj/tests/unit/%.o): %.o: %.c | cmocka
 	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 $(B)/test/test_%: $(B)/obj/tests/unit/test_%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
 	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS) $(CURL_LIBS) $(PQ_LIBS))
+# These have functions of their own that stand in for some of a file, whose others they use.
+STAND_INS := test_busy test_ctl_command test_ctl_fence test_manager test_manager_turns replay_site_said
+$(STAND_INS:%=$(B)/test/%): LDFLAGS += -Wl,-z,muldefs
+$(B)/test/test_manager: | $(B)/bin/holdfast-manager
 check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(needs) check
 	$(Q)BUILD=$(B) JOBS=$(or $(JOBS),6) tests/unit/run $(UNIT_TESTS)

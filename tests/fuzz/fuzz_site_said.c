@@ -1,30 +1,42 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What another site says of itself and of pairs of volumes. Whatever it is, what is taken of it can
  * stand in a configuration, and is no number that cannot be calculated with. */
-#include "agent/api/pair.h"
+#include "agent/api/internal.h"
+#include "manage/order.h"
 #include "util/parse.h"
 
 #include <assert.h>
+#include <setjmp.h>
 #include <string.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
+static jmp_buf refused;
+
+/* In the place of the one that ends the process. */
+void refuse(const char *, const char *, ...)
+{
+	longjmp(refused, 1);
+}
+
+/* As the order that the agent gives when the other site has used its key. */
 static void check_site(json_t *said)
 {
-	struct config *config = calloc(1, sizeof *config);
-	struct site_config *site = &config->sites[0];
-	struct order order = {.parameters = said};
+	static struct config config = {.n_sites = 1};
+	struct site_config *const site = &config.sites[0];
+	const struct question q = {.parameters = said};
 	struct sockaddr_storage place;
 
-	config->n_sites = 1;
-	site->id = 7;
-	if (site_take(&order, config, site) >= 0) {
-		assert(parse_name(site->name) >= 0 && site_uuid_valid(site->cluster_uuid));
-		assert(site->port > 0 && site->addresses[0]);
-		for (size_t i = 0; site->addresses[i]; i++)
-			assert(site_place_parse(site->addresses[i], &place) >= 0);
-	}
-	free(config);
+	*site = (struct site_config){.id = 7};
+	if (json_object_set_new(said, "secret", json_string("sealed")) < 0)
+		return;
+	if (setjmp(refused))
+		return;
+	site_update(&(struct order){.id = 7, .q = &q}, &config);
+	assert(parse_name(site->name) >= 0 && site_uuid_valid(site->cluster_uuid));
+	assert(site->port > 0 && site->addresses[0]);
+	for (size_t i = 0; site->addresses[i]; i++)
+		assert(site_place_parse(site->addresses[i], &place) >= 0);
 }
 
 /* As it would be answered, by who has the volume in use and by who has not. */

@@ -96,20 +96,6 @@ static inline void method_fail(struct ctl_call *call, json_t *parameters, void *
 	ctl_reply_error(call, "io.test.Broken", json_pack("{s:s}", "what", "it"));
 }
 
-/* The same as method_echo(), as a message that is written by hand. */
-static inline void method_message(struct ctl_call *call, json_t *parameters, void *userdata)
-{
-	_cleanup_free_ char *text = json_dumps(parameters, JSON_COMPACT);
-	char *message;
-	int n;
-
-	(void)userdata;
-	assert_non_null(text);
-	n = asprintf(&message, CTL_REPLY_HEAD "%s" CTL_REPLY_TAIL, text);
-	assert_true(n > 0);
-	ctl_reply_message(call, message, (size_t)n + 1);
-}
-
 static inline void method_big(struct ctl_call *call, json_t *parameters, void *userdata)
 {
 	struct fixture *f = userdata;
@@ -135,7 +121,6 @@ static const struct ctl_method methods[] = {
 	{"io.test.Echo", CTL_ACCESS_NONE, method_echo},
 	{"io.test.Keep", CTL_ACCESS_NONE, method_keep},
 	{"io.test.Note", CTL_ACCESS_NONE, method_note},
-	{"io.test.Message", CTL_ACCESS_NONE, method_message},
 	{"io.test.Count", CTL_ACCESS_NONE, method_count},
 	{"io.test.Shout", CTL_ACCESS_NONE, method_shout},
 	{"io.test.Fail", CTL_ACCESS_NONE, method_fail},

@@ -1,149 +1,94 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* When an operation on a group or a node is still under way. */
-#include "agent/api/busy.h"
-#include "tests/unit/test.h"
+#include "tests/unit/api_fakes.h"
 
-#include <stdarg.h>
-#include <stdlib.h>
-
-enum { WEB, LOG, DB };
-
-/* Three members; web runs on node 0, log on node 1, db is stopped. */
-static struct verdict_facts *new_facts(void)
+static bool is_busy(enum request_kind kind, uint8_t node)
 {
-	static const struct verdict_group groups[] = {
-		[WEB] = {.wanted = true, .state = GROUP_ONLINE, .current = 0, .owner = 0},
-		[LOG] = {.wanted = true, .state = GROUP_ONLINE, .current = 1, .owner = 1},
-		[DB] = {.state = GROUP_OFFLINE, .current = NODE_NONE, .owner = NODE_NONE},
-	};
-	struct verdict_facts *f = calloc(1, sizeof *f);
+	const struct command command = {.kind = (uint8_t)kind, .group = WEB, .target = node};
 
-	assert_non_null(f);
-	f->quorate = true;
-	f->n_nodes = 3;
-	f->n_groups = 3;
-	for (unsigned int i = 0; i < 3; i++) {
-		f->nodes[i] = (struct verdict_node){.member = true, .state = PEER_MEMBER};
-		f->groups[i] = groups[i];
-		f->groups[i].waits_for = UINT16_MAX;
-	}
-	return f;
+	return command_is_under_way(&config, NULL, &command, q.now);
 }
 
-TEST(groups)
-{
-	const uint8_t none = NODE_NONE;
-	const uint16_t nobody = UINT16_MAX;
-	const struct {
-		struct verdict_group group;
-		bool busy;
-	} table[] = {
-		{{.wanted = true, .state = GROUP_STARTING, .waits_for = nobody}, true},
-		{{.state = GROUP_STOPPING, .owner = none, .waits_for = nobody}, true},
-		/* accepted, and nothing has moved yet */
-		{{.state = GROUP_ONLINE, .owner = none, .waits_for = nobody}, true},
-		{{.wanted = true, .state = GROUP_ONLINE, .owner = none, .waits_for = nobody}, true},
-		{{.wanted = true, .state = GROUP_ONLINE, .owner = 1, .waits_for = nobody}, true},
-		{{.wanted = true,
-		  .state = GROUP_OFFLINE,
-		  .current = none,
-		  .owner = 1,
-		  .waits_for = nobody},
-		 true},
-		/* nobody has it: it waits for a server, or a proof */
-		{{.wanted = true,
-		  .state = GROUP_OFFLINE,
-		  .current = none,
-		  .owner = none,
-		  .waits_for = nobody},
-		 false},
-		{{.state = GROUP_OFFLINE, .current = none, .owner = none, .waits_for = nobody},
-		 false},
-		/* given up, or not to be stopped, or on a node that is silent */
-		{{.wanted = true,
-		  .failed = true,
-		  .state = GROUP_OFFLINE,
-		  .current = none,
-		  .owner = 1,
-		  .waits_for = nobody},
-		 false},
-		{{.state = GROUP_STOP_FAILED, .waits_for = nobody}, false},
-		{{.wanted = true,
-		  .state = GROUP_ONLINE,
-		  .current = 2,
-		  .owner = none,
-		  .waits_for = nobody},
-		 false},
-		{{.wanted = true,
-		  .state = GROUP_OFFLINE,
-		  .current = none,
-		  .owner = 0,
-		  .blocked = GROUP_BLOCK_LIMIT,
-		  .waits_for = nobody},
-		 false},
-		/* waits for a group that is where it should be, or that starts */
-		{{.wanted = true,
-		  .state = GROUP_OFFLINE,
-		  .current = none,
-		  .owner = none,
-		  .blocked = GROUP_BLOCK_WAIT,
-		  .waits_for = LOG},
-		 false},
-		{{.state = GROUP_ONLINE, .waits_for = WEB}, true},
-	};
-	struct verdict_facts *f = new_facts();
+#define web_is_busy()	   is_busy(REQUEST_GROUP_START, ANY)
+#define node_is_busy(node) is_busy(REQUEST_NODE_STOP, node)
 
-	f->nodes[2].state = PEER_SILENT;
-	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
-		f->groups[WEB] = table[i].group;
-		if (busy_group(f, WEB) != table[i].busy)
+WORLD_TEST(groups)
+{
+	enum { ON = WANTED_ONLINE, OFF = WANTED_OFFLINE, NONE = NODE_NONE, NOBODY = UINT16_MAX };
+	static const struct {
+		bool busy;
+		uint8_t wanted, state, current, owner, blocked;
+		uint16_t waits_for;
+	} table[] = {
+		{true, ON, GROUP_STARTING, 0, 0, 0, NOBODY},
+		{true, OFF, GROUP_STOPPING, 0, NONE, 0, NOBODY},
+		/* accepted, and nothing has moved yet */
+		{true, OFF, GROUP_ONLINE, 0, NONE, 0, NOBODY},
+		{true, ON, GROUP_ONLINE, 0, NONE, 0, NOBODY},
+		{true, ON, GROUP_ONLINE, 0, 1, 0, NOBODY},
+		/* nobody has it: it waits for a server, or a proof */
+		{false, ON, GROUP_OFFLINE, NONE, NONE, 0, NOBODY},
+		{false, OFF, GROUP_OFFLINE, NONE, NONE, 0, NOBODY},
+		/* given up, or not to be stopped, or on a node that is silent */
+		{false, ON, GROUP_OFFLINE, NONE, 0, GROUP_BLOCK_LIMIT, NOBODY},
+		{false, OFF, GROUP_STOP_FAILED, 0, 0, 0, NOBODY},
+		{false, ON, GROUP_ONLINE, 2, NONE, 0, NOBODY},
+		/* waits for a group that is where it should be, or that is to stop */
+		{false, ON, GROUP_OFFLINE, NONE, NONE, GROUP_BLOCK_WAIT, LOG},
+		{true, OFF, GROUP_ONLINE, 0, 0, 0, WEB},
+		/* is about to start */
+		{true, ON, GROUP_OFFLINE, NONE, 1, 0, NOBODY},
+	};
+
+	world.peer[2].state = PEER_SILENT;
+	for (size_t i = 0; i < COUNT(table); i++) {
+		world.group[WEB] = (struct core_group_info){
+			.intent = {.wanted = table[i].wanted, .owner = table[i].owner},
+			.state = table[i].state,
+			.current = table[i].current,
+			.blocked = table[i].blocked,
+			.waits_for = table[i].waits_for};
+		if (web_is_busy() != table[i].busy)
 			fail_msg("row %zu", i);
 	}
-	free(f);
+	world.group[WEB].failed = true;
+	assert_false(web_is_busy());
 }
 
 /* web is to stop after log, which is to stop after db. */
-TEST(chain)
+WORLD_TEST(chain)
 {
-	struct verdict_facts *f = new_facts();
-
-	f->groups[WEB].wanted = false;
-	f->groups[WEB].waits_for = LOG;
-	f->groups[LOG].waits_for = DB;
-	f->groups[DB].state = GROUP_STOPPING;
-	f->groups[DB].current = 1;
-	assert_true(busy_group(f, WEB));
-	f->groups[DB].state = GROUP_STOP_FAILED;
-	assert_false(busy_group(f, WEB));
-	f->groups[DB].waits_for = WEB; /* a circle ends */
-	assert_false(busy_group(f, WEB));
-	free(f);
+	world.group[WEB].intent.wanted = world.group[DB].intent.wanted = WANTED_OFFLINE;
+	world.group[WEB].waits_for = LOG;
+	world.group[LOG].waits_for = DB;
+	world.group[DB].state = GROUP_STOPPING;
+	assert_true(web_is_busy());
+	world.group[DB].state = GROUP_STOP_FAILED;
+	assert_false(web_is_busy());
+	world.group[DB].waits_for = WEB; /* a circle ends */
+	assert_false(web_is_busy());
 }
 
 /* The core refuses in its own words what is not done in such a cluster. */
-TEST(not_possible)
+WORLD_TEST(not_possible)
 {
-	struct verdict_facts *f = new_facts();
-
-	f->groups[WEB].state = GROUP_STARTING;
-	assert_true(busy_group(f, WEB));
-	f->suspended = true;
-	assert_false(busy_group(f, WEB));
-	f->suspended = f->quorate = false;
-	assert_false(busy_group(f, WEB));
-	free(f);
+	world.group[WEB].state = GROUP_STARTING;
+	assert_true(web_is_busy());
+	world.cluster.intent.mode = CLUSTER_SUSPENDED;
+	assert_false(web_is_busy());
+	world.cluster.intent.mode = CLUSTER_RUN;
+	world.self.quorate = false;
+	assert_false(web_is_busy());
 }
 
 /* It cannot leave while a group of it does not stop: only an order helps. */
-TEST(nodes)
+WORLD_TEST(nodes)
 {
-	struct verdict_facts *f = new_facts();
-
-	assert_false(busy_node(f, 1));
-	f->nodes[1].changing = true;
-	assert_true(busy_node(f, 1));
-	assert_false(busy_node(f, 0));
-	f->groups[LOG].state = GROUP_STOP_FAILED;
-	assert_false(busy_node(f, 1));
-	free(f);
+	assert_false(node_is_busy(1));
+	world.peer[1].phase = NODE_MODE_STOPPING;
+	assert_true(node_is_busy(1));
+	assert_false(node_is_busy(0));
+	world.group[LOG].current = 1;
+	world.group[LOG].state = GROUP_STOP_FAILED;
+	assert_false(node_is_busy(1));
 }

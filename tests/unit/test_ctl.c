@@ -305,28 +305,6 @@ TEST(half_closed, setup, teardown)
 	raw_close(&raw);
 }
 
-TEST(message, setup, teardown)
-{
-	struct fixture *f = *state;
-	struct raw raw = raw_connect();
-
-	raw_send_text(f, &raw, "{\"method\":\"io.test.Message\",\"oneway\":true}");
-	for (int i = 0; i < 3; i++) {
-		raw_send_text(f, &raw,
-			      "{\"method\":\"io.test.Message\",\"parameters\":{\"a\":[1]}}");
-		expect_reply(f, &raw, "{\"parameters\":{\"a\":[1]}}");
-	}
-	/* Behind a reply that was not sent yet. */
-	raw_send_text(f, &raw, "{\"method\":\"io.test.Keep\",\"more\":true}");
-	while (!f->kept)
-		run_once(f);
-	assert_true(ctl_reply_more(f->kept, NULL));
-	ctl_reply_message(TAKE_PTR(f->kept), strdup("{\"parameters\":{}}"), 18);
-	expect_reply(f, &raw, "{\"parameters\":{},\"continues\":true}");
-	expect_reply(f, &raw, "{\"parameters\":{}}");
-	raw_close(&raw);
-}
-
 /* ---- bad input ---- */
 
 static void expect_refusal(struct fixture *f, const char *data, size_t n, const char *reason)

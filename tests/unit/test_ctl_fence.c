@@ -3,199 +3,25 @@
  * The methods of fencing against a core and an executor that are tables here: what is shown, what
  * is ordered for whom, what a client is told and what becomes of an order whose client goes.
  */
-#include "agent/api/fence.h"
-#include "agent/api/internal.h"
-#include "agent/guard/watchdog.h"
-#include "tests/unit/test.h"
+#include "report/names.h"
+#include "tests/unit/api_fakes.h"
 
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#define NODES 3
+#include <sys/wait.h>
 
 /* ---- what is around ---- */
-
-static struct world {
-	struct core_self_info self;
-	struct core_peer_info peer[NODES];
-	struct core_fence_info fence[NODES];
-	struct watchdog_status watchdog;
-	struct fence_device devices[3];
-	struct fence_record records[3]; /* newest first; the first without a target ends them */
-	int refuse;			/* -errno of fencing_order() */
-	struct fence_order_by_hand order;
-	unsigned int n_orders, n_forgotten;
-	const char *method; /* that is called */
-} world;
-
-void core_self_info(const struct core *core, ha_time now, struct core_self_info *ret)
-{
-	(void)core;
-	(void)now;
-	*ret = world.self;
-}
-
-void core_peer_info(const struct core *core, uint8_t node, ha_time now, struct core_peer_info *ret)
-{
-	(void)core;
-	(void)now;
-	*ret = world.peer[node];
-}
-
-void core_fence_info(const struct core *core, uint8_t target, ha_time now,
-		     struct core_fence_info *ret)
-{
-	(void)core;
-	(void)now;
-	*ret = world.fence[target];
-}
-
-void watchdog_status(const struct own_watchdog *own, ha_time now, struct watchdog_status *ret)
-{
-	(void)own;
-	(void)now;
-	*ret = world.watchdog;
-}
-
-int fencing_order(struct fencing *fencing, const struct fence_order_by_hand *order,
-		  char why[FENCE_WHY])
-{
-	(void)fencing;
-	if (world.refuse < 0) {
-		(void)snprintf(why, FENCE_WHY, "it is being fenced already");
-		return world.refuse;
-	}
-	world.order = *order;
-	world.n_orders++;
-	return 0;
-}
-
-bool fencing_forget(struct fencing *fencing, const void *userdata)
-{
-	(void)fencing;
-	assert_ptr_equal(userdata, world.order.userdata);
-	world.n_forgotten++;
-	return true;
-}
-
-const struct fence_device *fencing_device(const struct fencing *fencing, size_t i)
-{
-	(void)fencing;
-	return i < 3 ? &world.devices[i] : NULL;
-}
-
-const struct fence_record *fencing_record(const struct fencing *fencing, size_t i)
-{
-	(void)fencing;
-	return i < 3 && world.records[i].target[0] ? &world.records[i] : NULL;
-}
-
-/* ---- the client ---- */
-
-struct ctl_call {
-	bool more;
-	unsigned int n_more;
-	char error[64];
-	json_t *last; /* of the newest reply or error */
-	bool ended;
-};
-
-static void keep(struct ctl_call *call, json_t *json, bool ended)
-{
-	assert_false(call->ended);
-	assert_non_null(json);
-	json_decref(call->last);
-	call->last = json;
-	call->ended = ended;
-}
-
-void ctl_reply(struct ctl_call *call, json_t *parameters)
-{
-	keep(call, parameters, true);
-}
-
-void ctl_reply_error(struct ctl_call *call, const char *error, json_t *parameters)
-{
-	(void)snprintf(call->error, sizeof call->error, "%s", error);
-	keep(call, parameters, true);
-}
-
-void ctl_reply_invalid(struct ctl_call *call, const char *parameter)
-{
-	ctl_reply_error(call, "invalid", json_pack("{s:s}", "message", parameter));
-}
-
-bool ctl_reply_more(struct ctl_call *call, json_t *parameters)
-{
-	call->n_more++;
-	keep(call, parameters, false);
-	return true;
-}
-
-bool ctl_call_wants_more(const struct ctl_call *call)
-{
-	return call->more;
-}
-
-const char *ctl_call_method(const struct ctl_call *call)
-{
-	(void)call;
-	return world.method;
-}
-
-uid_t ctl_call_uid(const struct ctl_call *call)
-{
-	(void)call;
-	return 1017;
-}
-
-/* "servers.1.levels.0.timeout_us" */
-static const json_t *at(const json_t *json, const char *path)
-{
-	char words[128], *save = NULL;
-
-	assert_true(strlen(path) < sizeof words);
-	strcpy(words, path);
-	for (char *w = strtok_r(words, ".", &save); w; w = strtok_r(NULL, ".", &save))
-		json = json_is_array(json) ? json_array_get(json, (size_t)atoi(w))
-					   : json_object_get(json, w);
-	if (!json)
-		fail_msg("there is no %s", path);
-	return json;
-}
-
-static void is_text(const json_t *json, const char *path, const char *expected)
-{
-	const json_t *value = at(json, path);
-
-	if (!expected) {
-		assert_true(json_is_null(value));
-		return;
-	}
-	assert_true(json_is_string(value));
-	assert_string_equal(json_string_value(value), expected);
-}
-
-static void is_number(const json_t *json, const char *path, json_int_t expected)
-{
-	assert_true(json_is_integer(at(json, path)));
-	assert_int_equal(json_integer_value(at(json, path)), expected);
-}
-
-static void is_flag(const json_t *json, const char *path, bool expected)
-{
-	assert_true(json_is_boolean(at(json, path)));
-	assert_int_equal(json_is_true(at(json, path)), expected);
-}
-
-/* ---- fixture ---- */
 
 static struct fence_step pdu_step = {
 	.device = "pdu", .plug = "3", .step = "off", .took_us = 2, .text = "reads on"};
 
-static const struct world around = {
+static const struct around {
+	struct watchdog_status watchdog;
+	struct fence_device devices[3];
+	struct fence_record records[3]; /* newest first */
+	int refuse;			/* -errno of fencing_order() */
+	struct fence_order_by_hand order;
+	unsigned int n_orders, n_forgotten;
+} at_first = {
 	.devices = {{.target = 0, .device = "bmc1"},
 		    {.target = 1,
 		     .device = "bmc2",
@@ -233,77 +59,76 @@ static const struct world around = {
 		     .by = "cluster",
 		     .uid = (uid_t)-1,
 		     .text = "older"}},
-	.self.view.members = 7,
-	.method = "io.holdfast.Agent.FenceOff",
 };
+static struct around around;
+static struct ctl_call call;
 
-static struct api *new_api(void)
+void watchdog_status(const struct own_watchdog *, ha_time, struct watchdog_status *ret)
 {
-	static struct verdict_facts facts;
-	struct api *api = calloc(1, sizeof *api);
-	struct config *c;
+	*ret = around.watchdog;
+}
 
-	assert_non_null(api);
-	api->facts = &facts;
-	api->host = calloc(1, sizeof *api->host);
-	api->facts = calloc(1, sizeof *api->facts);
-	assert_non_null(api->host);
-	c = api->host->config = calloc(1, sizeof *api->host->config);
-	assert_non_null(c);
-	(void)strcpy(c->cluster_name, "cluster1");
-	c->takeover = TAKEOVER_FENCE;
-	c->n_nodes = NODES;
-	for (unsigned int n = 0; n < NODES; n++) {
-		(void)snprintf(c->nodes[n].name, NAME_SIZE, "n%u", n + 1);
-		c->nodes[n].votes = 1;
+int fencing_order(struct fencing *, const struct fence_order_by_hand *order, char why[FENCE_WHY])
+{
+	if (around.refuse < 0) {
+		(void)snprintf(why, FENCE_WHY, "it is being fenced already");
+		return around.refuse;
 	}
-	c->fencing.n_devices = 2;
-	c->fencing.devices[0].agent = c->fencing.devices[1].agent = (char *)"fence_x";
-	c->fencing.devices[0].timeout_us = 20000000;
-	c->fencing.devices[1].timeout_us = 5000000;
-	c->nodes[0].n_fence_levels = 1;
-	c->nodes[1].n_fence_levels = 2;
-	for (unsigned int l = 0; l < 2; l++) {
-		c->nodes[1].fence[l].n_devices = 1;
-		c->nodes[1].fence[l].devices[0].device = (uint8_t)l;
-	}
-	world = around;
-	for (unsigned int n = 0; n < NODES; n++) {
-		world.peer[n] = (struct core_peer_info){.state = PEER_MEMBER, .incarnation = 7};
-		world.fence[n].executor = NODE_NONE;
-	}
+	around.order = *order;
+	around.n_orders++;
+	return 0;
+}
+
+bool fencing_forget(struct fencing *, const void *userdata)
+{
+	assert_ptr_equal(userdata, around.order.userdata);
+	around.n_forgotten++;
+	return true;
+}
+
+const struct fence_device *fencing_device(const struct fencing *, size_t i)
+{
+	return i < COUNT(around.devices) ? &around.devices[i] : NULL;
+}
+
+const struct fence_record *fencing_record(const struct fencing *, size_t i)
+{
+	return i < COUNT(around.records) ? &around.records[i] : NULL;
+}
+
+static int begin(void **state)
+{
+	(void)world_begin(state);
+	around = at_first;
+	config.takeover = TAKEOVER_FENCE;
+	config.fencing.n_devices = 2;
+	config.fencing.devices[0].agent = config.fencing.devices[1].agent = (char *)"fence_x";
+	config.fencing.devices[0].timeout_us = 20000000;
+	config.fencing.devices[1].timeout_us = 5000000;
+	config.nodes[0].n_fence_levels = 1;
+	config.nodes[1].n_fence_levels = 2;
+	config.nodes[1].fence[1].devices[0].device = 1;
 	world.fence[1].check_by[0] = FENCE_CHECK_DEGRADED;
 	world.fence[1].check_by[2] = FENCE_CHECK_NORMAL;
-	return api;
+	return 0;
 }
 
-static void free_api(struct api *api)
+/* ---- what is shown ---- */
+
+/* The reply of the manager. */
+static const json_t *shown(question_fn *answer)
 {
-	free(api->host->config);
-	free(api->facts);
-	free(api->host);
-	free(api);
+	json_t *json;
+
+	look(&q);
+	q.parameters = json_of("{'lists': []}");
+	json = answer(&q);
+	json_decref(q.parameters);
+	assert_int_equal(json_array_append_new(replies, json), 0);
+	return json;
 }
 
-static void done(struct ctl_call *call)
-{
-	json_decref(call->last);
-	*call = (struct ctl_call){0};
-}
-
-static void ask(struct api *api, struct ctl_call *call, const char *parameters,
-		void (*method)(struct ctl_call *call, json_t *parameters, void *userdata))
-{
-	json_t *json = json_loads(parameters, 0, NULL);
-
-	assert_non_null(json);
-	method(call, json, api);
-	json_decref(json);
-}
-
-/* ---- over all ---- */
-
-TEST(check_over_all)
+TEST(check_over_all, begin, world_end)
 {
 	enum { U = FENCE_CHECK_UNKNOWN, N, D, E, X = FENCE_CHECK_NONE };
 	static const struct {
@@ -324,21 +149,22 @@ TEST(check_over_all)
 		{{U, X, U}, 7, FENCE_CHECK_UNKNOWN},
 		{{200, X, N}, 7, FENCE_CHECK_NORMAL},
 	};
+	struct core_fence_info info = {0};
 
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		struct core_fence_info info = {0};
-
-		memcpy(info.check_by, cases[i].by, 3);
-		assert_int_equal(fence_check_over_all(&info, 1, cases[i].members), cases[i].want);
+	config.nodes[1].n_fence_levels = 0;
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		memcpy(info.check_by, cases[i].by, NODES);
+		world.self.view.members = cases[i].members;
+		assert_int_equal(fence_check_now(&q, 1, &info), cases[i].want);
 	}
+	config.nodes[1].n_fence_levels = 2; /* it has devices, and nobody checks them */
+	memset(info.check_by, X, NODES);
+	assert_int_equal(fence_check_now(&q, 1, &info), FENCE_CHECK_UNKNOWN);
 }
 
-/* ---- what is shown ---- */
-
-TEST(status)
+TEST(status, begin, world_end)
 {
-	struct api *api = new_api();
-	struct ctl_call call = {0};
+	const json_t *status;
 
 	world.fence[1].state = FENCE_RUNNING;
 	world.fence[1].executor = 0;
@@ -346,58 +172,37 @@ TEST(status)
 	world.fence[1].off = 6;
 	world.peer[1].state = PEER_SILENT;
 	world.self.tie = true;
-	ask(api, &call, "{}", ctl_fence_status);
-	is_text(call.last, "takeover", "fence");
-	is_text(call.last, "self", "n1");
-	is_text(call.last, "action", "reboot");
-	is_flag(call.last, "tie", true);
-	is_flag(call.last, "tie_breaking", false);
-	is_text(call.last, "servers.0.levels.0.devices.0.status", "Unused"); /* its own */
-	is_flag(call.last, "servers.0.self", true);
-	is_text(call.last, "servers.1.check", "Caution");
-	is_text(call.last, "servers.1.checks.0.server", "n1");
-	is_text(call.last, "servers.1.checks.0.status", "Caution");
-	is_text(call.last, "servers.1.checks.1.status", "Normal");
-	is_text(call.last, "servers.1.levels.0.devices.0.status", "Error");
-	is_text(call.last, "servers.1.levels.0.devices.0.text", "no answer");
-	is_number(call.last, "servers.1.levels.0.timeout_us", 20000000);
-	is_text(call.last, "servers.1.levels.1.devices.0.name", "pdu:3");
-	is_number(call.last, "servers.1.levels.1.devices.0.longest_off_us", 3210000);
-	is_number(call.last, "servers.1.levels.1.timeout_us", 5000000);
-	is_text(call.last, "servers.1.state", "running");
-	is_text(call.last, "servers.1.executor", "n1");
-	is_number(call.last, "servers.1.level", 2);
-	is_number(call.last, "servers.1.try", 1);
-	is_number(call.last, "servers.1.off", 6);
-	is_number(call.last, "servers.1.failure_wall_us", 200); /* not that of a test */
-	is_text(call.last, "servers.1.failure_text", "reads on");
-	is_flag(call.last, "servers.1.member", false);
-	is_text(call.last, "servers.2.check", "Unused");
-	is_text(call.last, "servers.2.executor", NULL);
-	is_text(call.last, "servers.2.level", NULL);
-	done(&call);
-	free_api(api);
+	status = shown(answer_fence_status);
+	json_has(status, "{'takeover': 'fence', 'self': 'n1', 'action': 'reboot', 'tie': true, "
+			 "'tie_breaking': false}");
+	json_has(json_at(status, "servers.0"),
+		 "{'self': true, 'levels.0.devices.0.status': 'Unused'}"); /* its own */
+	json_has(json_at(status, "servers.1"),
+		 "{'check': 'Caution', 'checks.0.server': 'n1', 'checks.0.status': 'Caution', "
+		 "'checks.1.status': 'Normal', 'state': 'running', 'executor': 'n1', 'level': 2, "
+		 "'try': 1, 'off': 6, 'member': false, "
+		 "'failure_wall_us': 200, 'failure_text': 'reads on'}"); /* not that of a test */
+	json_has(json_at(status, "servers.1.levels"),
+		 "{'0.devices.0.status': 'Error', '0.devices.0.text': 'no answer', "
+		 "'0.timeout_us': 20000000, '1.devices.0.name': 'pdu:3', "
+		 "'1.devices.0.longest_off_us': 3210000, '1.timeout_us': 5000000}");
+	json_has(json_at(status, "servers.2"),
+		 "{'check': 'Unused', 'executor': null, 'level': null}");
 }
 
 /* Level and try are known of our own work only; a success forgets the failures before it. */
-TEST(status_elsewhere)
+TEST(status_elsewhere, begin, world_end)
 {
-	struct api *api = new_api();
-	struct ctl_call call = {0};
-
 	world.fence[1].state = FENCE_RUNNING;
 	world.fence[1].executor = 2;
-	world.records[0].verb = FENCE_VERB_OFF;
-	world.records[0].ok = true;
-	ask(api, &call, "{}", ctl_fence_status);
-	is_text(call.last, "servers.1.level", NULL);
-	is_text(call.last, "servers.1.failure_text", NULL);
-	done(&call);
-	free_api(api);
+	around.records[0].verb = FENCE_VERB_OFF;
+	around.records[0].ok = true;
+	json_has(shown(answer_fence_status),
+		 "{'servers.1.level': null, 'servers.1.failure_text': null}");
 }
 
 /* An order that has failed is no news any more when its target is heard, or off. */
-TEST(over)
+TEST(over, begin, world_end)
 {
 	static const struct {
 		uint8_t state, peer;
@@ -412,197 +217,190 @@ TEST(over)
 		{FENCE_RUNNING, PEER_HEARD, 7, FENCE_RUNNING},
 		{FENCE_CONFIRMED, PEER_SILENT, 7, FENCE_CONFIRMED},
 	};
-	struct api *api = new_api();
 	struct core_fence_info info;
 
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+	for (size_t i = 0; i < COUNT(cases); i++) {
 		world.fence[1].state = cases[i].state;
 		world.fence[1].executor = 0;
 		world.fence[1].off = cases[i].off;
 		world.peer[1].state = cases[i].peer;
-		fence_look(api->host, 1, HA_TIME_ZERO, &info);
+		fence_look(&q, 1, &info);
 		assert_int_equal(info.state, cases[i].shown);
 		assert_int_equal(info.executor, info.state == FENCE_IDLE ? NODE_NONE : 0);
 	}
-	world.fence[1].check_by[0] = world.fence[1].check_by[2] = FENCE_CHECK_NONE;
-	core_fence_info(NULL, 1, HA_TIME_ZERO, &info);
-	assert_int_equal(fence_check_now(api->host, 1, &info, HA_TIME_ZERO), FENCE_CHECK_UNKNOWN);
-	assert_int_equal(fence_check_now(api->host, 2, &info, HA_TIME_ZERO), FENCE_CHECK_NONE);
-	free_api(api);
 }
 
-TEST(short_status)
+TEST(short_status, begin, world_end)
 {
-	struct api *api = new_api();
-	json_t *rows;
+	const json_t *rows;
 
 	world.fence[1].off = 7;
 	world.fence[1].confirmed_by_person = true;
-	rows = status_fencing(api, HA_TIME_ZERO);
+	rows = json_at(shown(answer_status), "status.fencing");
 	assert_int_equal(json_array_size(rows), 2); /* nothing is to be said of n3 */
-	is_text(rows, "0.server", "n1");
-	is_text(rows, "0.check_text", NULL);
-	is_text(rows, "1.check", "Caution");
-	is_text(rows, "1.check_text", "bmc2: no answer");
-	is_flag(rows, "1.off", true);
-	is_flag(rows, "1.by_person", true);
-	json_decref(rows);
+	json_has(rows, "{'0.server': 'n1', '0.check_text': null, '1.check': 'Caution', "
+		       "'1.check_text': 'bmc2: no answer', '1.off': true, '1.by_person': true}");
 	world.peer[1].incarnation = 8; /* a later life */
 	world.fence[2].waived = true;
-	rows = status_fencing(api, HA_TIME_ZERO);
-	assert_int_equal(json_array_size(rows), 3);
-	is_flag(rows, "1.off", false);
-	json_decref(rows);
-	free_api(api);
+	json_has(json_at(shown(answer_status), "status.fencing"),
+		 "{'1.off': false, '2.server': 'n3'}");
 }
 
-static void watchdog_is(struct api *api, const char *expected, const char *text)
+static void watchdog_is(const char *wanted)
 {
-	json_t *json = status_watchdog(api, HA_TIME_ZERO);
-
-	is_text(json, "state", expected);
-	is_text(json, "text", text);
-	json_decref(json);
+	json_has(json_at(shown(answer_status), "status.watchdog"), wanted);
 }
 
-TEST(watchdog)
+TEST(watchdog, begin, world_end)
 {
-	struct api *api = new_api();
-
-	watchdog_is(api, "off", NULL);
-	world.watchdog = (struct watchdog_status){.device = "/dev/watchdog", .error = "in use"};
-	watchdog_is(api, "refused", "in use");
-	world.watchdog.error = "";
-	world.watchdog.armed = world.watchdog.nowayout = true;
-	watchdog_is(api, "armed", "it cannot be disarmed (nowayout)");
-	world.watchdog.silent = true;
-	watchdog_is(api, "silent", "it cannot be disarmed (nowayout)");
-	free_api(api);
+	watchdog_is("{'state': 'off', 'text': null}");
+	around.watchdog = (struct watchdog_status){.device = "/dev/watchdog", .error = "in use"};
+	watchdog_is("{'state': 'refused', 'text': 'in use'}");
+	around.watchdog.error = "";
+	around.watchdog.armed = around.watchdog.nowayout = true;
+	watchdog_is("{'state': 'armed', 'text': 'it cannot be disarmed (nowayout)'}");
+	around.watchdog.silent = true;
+	watchdog_is("{'state': 'silent', 'text': 'it cannot be disarmed (nowayout)'}");
 }
 
-TEST(history)
+/* There is one event. */
+uint64_t event_ring_first(const struct event_ring *)
 {
-	struct api *api = new_api();
-	struct ctl_call call = {0};
+	return 0;
+}
 
-	ask(api, &call, "{}", ctl_fence_history);
-	assert_int_equal(json_array_size(json_object_get(call.last, "orders")), 3);
-	is_text(call.last, "orders.0.server", "n2");
-	is_text(call.last, "orders.0.order", "test");
-	is_text(call.last, "orders.1.steps.0.device", "pdu:3");
-	is_number(call.last, "orders.1.steps.0.level", 2);
-	assert_null(json_object_get(at(call.last, "orders.0"), "verb"));
-	done(&call);
-	ask(api, &call, "{\"server\":\"n2\",\"limit\":1}", ctl_fence_history);
-	assert_int_equal(json_array_size(json_object_get(call.last, "orders")), 1);
-	done(&call);
-	ask(api, &call, "{\"server\":\"n9\"}", ctl_fence_history);
-	assert_string_equal(call.error, "io.holdfast.Agent.NoSuchServer");
-	done(&call);
-	ask(api, &call, "{\"limit\":-1}", ctl_fence_history);
-	assert_string_equal(call.error, "invalid");
-	done(&call);
-	ask(api, &call, "{\"limit\":\"x\"}", ctl_fence_history);
-	assert_string_equal(call.error, "invalid");
-	done(&call);
-	free_api(api);
+uint64_t event_ring_end(const struct event_ring *)
+{
+	return 1;
+}
+
+bool event_ring_read(const struct event_ring *, uint64_t, struct event_record *ret)
+{
+	const struct event_names names = names_of(&config);
+
+	*ret = (struct event_record){
+		.event = {.id = EVENT_FENCE_STARTED, .node = 1, .group = UINT16_MAX},
+		.wall_us = 1,
+		.here_wall_us = 1};
+	names_keep(ret, &names);
+	return true;
+}
+
+/* Explain tells what holds up changes, and since when a node is being fenced. It frees nothing, as
+ * its process ends. */
+TEST(waits, begin, world_end)
+{
+	pid_t pid;
+	int status;
+
+	world.self.view.members = 5;
+	world.peer[1].state = PEER_SILENT;
+	world.fence[1].state = FENCE_RUNNING;
+	world.fence[1].executor = 0;
+	pid = fork();
+	if (pid == 0) {
+		const char *waits = json_dumps(json_at(shown(answer_explain), "waits"), 0);
+
+		_exit(!strstr(waits, ", \"fencing of node n2 began "));
+	}
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_int_equal(status, 0);
+}
+
+static const char *history(const char *parameters)
+{
+	call_method(&call, ctl_fence_history, "FenceHistory", parameters);
+	return call.error;
+}
+
+TEST(history, begin, world_end)
+{
+	assert_null(history("{}"));
+	assert_int_equal(json_array_size(json_at(call.last, "orders")), 3);
+	json_has(json_at(call.last, "orders"),
+		 "{'0.server': 'n2', '0.order': 'test', "
+		 "'1.steps.0.device': 'pdu:3', '1.steps.0.level': 2}");
+	assert_null(json_at(call.last, "orders.0.verb"));
+	assert_null(history("{'server':'n2','limit':1}"));
+	assert_int_equal(json_array_size(json_at(call.last, "orders")), 1);
+	assert_string_equal(history("{'server':'n9'}"), "NoSuchServer");
+	assert_string_equal(history("{'limit':-1}"), "InvalidParameter");
+	assert_string_equal(history("{'limit':'x'}"), "InvalidParameter");
 }
 
 /* ---- orders ---- */
 
-static const struct {
-	const char *method;
-	enum fence_verb verb;
-	const char *result;
-} orders[] = {
-	{"io.holdfast.Agent.FenceOff", FENCE_VERB_OFF, "confirmed"},
-	{"io.holdfast.Agent.FenceOn", FENCE_VERB_ON, "done"},
-	{"io.holdfast.Agent.FenceReset", FENCE_VERB_RESET, "done"},
-	{"io.holdfast.Agent.FenceCycle", FENCE_VERB_CYCLE, "done"},
-	{"io.holdfast.Agent.FenceTest", FENCE_VERB_TEST, "done"},
-};
-
-TEST(orders)
+TEST(orders, begin, world_end)
 {
+	static const struct {
+		const char *method;
+		enum fence_verb verb;
+		const char *result;
+	} orders[] = {
+		{"FenceOff", FENCE_VERB_OFF, "confirmed"}, {"FenceOn", FENCE_VERB_ON, "done"},
+		{"FenceReset", FENCE_VERB_RESET, "done"},  {"FenceCycle", FENCE_VERB_CYCLE, "done"},
+		{"FenceTest", FENCE_VERB_TEST, "done"},
+	};
 	static const struct fence_step step = {
 		.level = 1, .device = "pdu", .plug = "3", .step = "off", .ok = true, .text = "off"};
 	struct fence_end end = {.level = 1, .power = FENCE_READ_OFF, .took_us = 9, .text = "t"};
-	struct api *api = new_api();
 
-	for (size_t i = 0; i < 2 * sizeof orders / sizeof *orders; i++) {
-		struct ctl_call call = {.more = i % 2 == 0};
-
-		world.method = orders[i / 2].method;
-		ask(api, &call, "{\"server\":\"n2\"}", ctl_fence_order);
-		assert_int_equal(world.order.verb, orders[i / 2].verb);
-		assert_int_equal(world.order.target, 1);
-		assert_int_equal(world.order.uid, 1017);
+	for (size_t i = 0; i < 2 * COUNT(orders); i++) {
+		call.more = i % 2 == 0;
+		call_method(&call, ctl_fence_order, orders[i / 2].method, "{'server':'n2'}");
+		assert_int_equal(around.order.verb, orders[i / 2].verb);
+		assert_int_equal(around.order.target, 1);
+		assert_int_equal(around.order.uid, 1017);
 		assert_false(call.ended);
-		world.order.step(&step, world.order.userdata);
+		around.order.step(&step, around.order.userdata);
 		assert_int_equal(call.n_more, call.more);
-		if (call.more) {
-			is_text(call.last, "step.device", "pdu:3");
-			is_number(call.last, "step.level", 2);
-			is_flag(call.last, "step.ok", true);
-		}
+		if (call.more)
+			json_has(call.last,
+				 "{'step.device': 'pdu:3', 'step.level': 2, 'step.ok': true}");
 		end.ok = i != 1;
-		world.order.end(&end, world.order.userdata);
+		around.order.end(&end, around.order.userdata);
 		assert_true(call.ended);
-		is_text(call.last, "result", i == 1 ? "failed" : orders[i / 2].result);
-		is_text(call.last, "power", "off");
-		is_number(call.last, "level", 2);
-		done(&call);
+		assert_string_equal(said(&call, "result"),
+				    i == 1 ? "failed" : orders[i / 2].result);
+		json_has(call.last, "{'power': 'off', 'level': 2}");
 	}
-	assert_int_equal(world.n_orders, 10); /* places are free again */
-	free_api(api);
+	assert_int_equal(around.n_orders, 10); /* places are free again */
 }
 
-static void refused(struct api *api, const char *parameters, const char *error, const char *answer)
+TEST(refused, begin, world_end)
 {
-	struct ctl_call call = {0};
+	static const struct {
+		const char *parameters;
+		int refuse;
+		const char *error, *answer;
+	} cases[] = {
+		{"{}", 0, "InvalidParameter", ""},
+		{"{'server':1}", 0, "InvalidParameter", ""},
+		{"{'server':'n9'}", 0, "NoSuchServer", ""},
+		{"{'server':'n2'}", -EBUSY, "Refused", "busy"},
+		{"{'server':'n2'}", -ENODEV, "Refused", "no-device"},
+		{"{'server':'n2'}", -EIO, "Refused", "not-begun"},
+	};
 
-	ask(api, &call, parameters, ctl_fence_order);
-	assert_string_equal(call.error, error);
-	if (answer)
-		is_text(call.last, "answer", answer);
-	done(&call);
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		around.refuse = cases[i].refuse;
+		call_method(&call, ctl_fence_order, "FenceOff", cases[i].parameters);
+		assert_string_equal(call.error, cases[i].error);
+		assert_string_equal(said(&call, "answer"), cases[i].answer);
+	}
+	assert_int_equal(around.n_orders, 0);
+	around.refuse = 0;
+	for (size_t i = 0; i <= FENCE_CLIENTS_MAX; i++)
+		call_method(&call, ctl_fence_order, "FenceOff", "{'server':'n2'}");
+	assert_int_equal(around.n_orders, FENCE_CLIENTS_MAX);
+	assert_string_equal(said(&call, "answer"), "busy");
 }
 
-TEST(refused)
+TEST(gone, begin, world_end)
 {
-	struct api *api = new_api();
-	struct ctl_call calls[40] = {0};
-	size_t n;
-
-	refused(api, "{}", "invalid", NULL);
-	refused(api, "{\"server\":1}", "invalid", NULL);
-	refused(api, "{\"server\":\"n9\"}", "io.holdfast.Agent.NoSuchServer", NULL);
-	world.refuse = -EBUSY;
-	refused(api, "{\"server\":\"n2\"}", "io.holdfast.Agent.Refused", "busy");
-	world.refuse = -ENODEV;
-	refused(api, "{\"server\":\"n2\"}", "io.holdfast.Agent.Refused", "no-device");
-	world.refuse = -EIO;
-	refused(api, "{\"server\":\"n2\"}", "io.holdfast.Agent.Refused", "not-begun");
-	assert_int_equal(world.n_orders, 0);
-	world.refuse = 0;
-	for (n = 0; n < 40 && !calls[n ? n - 1 : 0].ended; n++)
-		ask(api, &calls[n], "{\"server\":\"n2\"}", ctl_fence_order);
-	assert_true(n < 40); /* bounded */
-	assert_int_equal(world.n_orders, n - 1);
-	is_text(calls[n - 1].last, "answer", "busy");
-	done(&calls[n - 1]);
-	free_api(api);
-}
-
-TEST(gone)
-{
-	struct api *api = new_api();
-	struct ctl_call call = {.more = true}, other = {0};
-
-	ask(api, &call, "{\"server\":\"n2\"}", ctl_fence_order);
-	assert_false(ctl_fence_gone(api, &other));
-	assert_true(ctl_fence_gone(api, &call));
-	assert_int_equal(world.n_forgotten, 1);
-	assert_false(ctl_fence_gone(api, &call));
-	free_api(api);
+	call_method(&call, ctl_fence_order, "FenceOff", "{'server':'n2'}");
+	assert_false(ctl_fence_gone(&api, &(struct ctl_call){0}));
+	assert_true(ctl_fence_gone(&api, &call));
+	assert_int_equal(around.n_forgotten, 1);
+	assert_false(ctl_fence_gone(&api, &call));
 }

@@ -4,7 +4,7 @@
  * the core, and the turn that steps it also brings the configuration that lacks that site
  * (agent/host.h).
  */
-#include "agent/api/site.h"
+#include "agent/api/internal.h"
 #include "ctl/internal.h"
 #include "tests/unit/test.h"
 #include "util/clock.h"

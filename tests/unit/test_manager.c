@@ -1,61 +1,40 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Questions that go through the agent's socket to a real manager, which replies to the client: what
- * it tells, and what becomes of the client when it is not there, hangs or dies.
+ * Questions that go through the agent's socket to the real holdfast-manager, which replies to the
+ * client; and its copies of the agent's memory. For turns and failures see test_manager_turns.c.
  */
-#include "agent/api/internal.h"
-#include "include/manager.h"
-#include "manage/question.h"
 #include "report/names.h"
+#include "tests/unit/api_world.h"
 #include "tests/unit/ctl_world.h"
+#include "tests/unit/host_world.h"
 
-struct world {
-	struct fixture f;
-	struct api api;
-	struct host host;
-	struct raw client;
-	pid_t manager;
-	uint64_t first; /* number of the first event */
-};
+#include <sys/mman.h>
+
+#define MANY 8 /* clients: more than a lane takes */
+
+static struct host_world world;
+static struct host *const host = &world.host;
+static struct fixture f;
+static struct raw client;
+static sd_event_source *timer;
+static uint8_t *memory; /* of the core */
+static uint64_t first;	/* number of the first event */
 
 /* ---- the agent ---- */
 
-static void get_waits(struct ctl_call *call, json_t *parameters, void *userdata)
-{
-	const char *group = json_string_value(json_object_get(parameters, "group"));
-
-	(void)userdata;
-	if (group && strcmp(group, "empty") != 0)
-		ctl_reply_error(call, "io.holdfast.Agent.NoSuchGroup",
-				json_pack("{s:s}", "group", group));
-	else
-		ctl_reply(call,
-			  json_pack("{s:[s], s:[s]}", "waits", "n2 is away", "fencing", "n2"));
-}
-
-static const struct ctl_method agent_methods[] = {
-	{"io.holdfast.Agent.GetEvents", CTL_ACCESS_VIEW, ctl_ask_manager},
-	{"io.holdfast.Agent.Explain", CTL_ACCESS_VIEW, ctl_ask_manager},
-	{"io.holdfast.Agent.GetFailovers", CTL_ACCESS_VIEW, ctl_ask_manager},
-	{"io.holdfast.Agent.GetWaits", CTL_ACCESS_VIEW, get_waits},
-	{"io.holdfast.Agent.GetConfig", CTL_ACCESS_VIEW, ctl_ask_manager},
-	{"io.holdfast.Agent.GetSettings", CTL_ACCESS_VIEW, ctl_ask_manager},
-	{"io.holdfast.Agent.Lower", CTL_ACCESS_NONE, ctl_lower},
-	{NULL, CTL_ACCESS_NONE, NULL},
-};
-
-static void call_gone(struct ctl_call *call, void *userdata)
-{
-	assert_true(manager_gone(userdata, call));
-}
-
 static char config_text[2048];
+
+static struct config *load(const char *text)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	struct config *config = NULL;
+
+	assert_int_equal(config_load_text("test", text, &config, report), 0);
+	return config;
+}
 
 static struct config *make_config(void)
 {
-	struct config_report *report = calloc(1, sizeof *report);
-	struct config *config = NULL;
-
 	(void)snprintf(
 		config_text, sizeof config_text,
 		"cluster = { name = \"c\"; };\n"
@@ -74,230 +53,176 @@ static struct config *make_config(void)
 		"	{ name = \"s\"; type = \"script\"; command = [ \"/bin/a\", \"hush5\" ];\n"
 		"	  before_final = [ \"/bin/a\", \"hush6\" ]; } );\n",
 		directory, path);
-	assert_non_null(report);
-	assert_int_equal(config_load_text("test", config_text, &config, report), 0);
-	free(report);
-	return config;
+	return load(config_text);
 }
 
-static void happen(struct world *w, const struct event *event)
+static const char *name_of(void *, enum names_kind kind, uint16_t index)
 {
-	const struct event_names names = names_of(w->host.config);
-	struct event_record record = {.event = *event,
-				      .origin_incarnation = 1,
-				      .wall_us = event->at.us,
-				      .here_wall_us = event->at.us};
+	const struct event_names names = names_of(host->config);
 
-	names_keep(&record, &names);
-	(void)store_append_event(w->api.store, &record);
-}
-
-static const char *const volume_name = "data";
-
-static const char *name_of_volume(void *userdata, enum names_kind kind, uint16_t index)
-{
-	(void)userdata, (void)index;
-	return kind == NAMED_VOLUME ? volume_name : NULL;
+	return kind == NAMED_VOLUME ? "data" : event_name(&names, kind, index);
 }
 
 /* n2 falls silent and web fails over; a volume that is long gone is spoken of, too. */
-static void make_history(struct world *w)
+static void make_history(void)
 {
-	const struct event_names names = {.name = name_of_volume};
-	struct event_record volume = {.event = {.id = EVENT_VOLUME_COMPLETE,
-						.group = UINT16_MAX,
-						.resource = UINT16_MAX,
-						.at = {1000000}}};
+	static const struct event events[] = {
+		{.id = EVENT_VOLUME_COMPLETE, .at = {1000000}},
+		{.id = EVENT_NODE_SILENT, .node = 1, .at = {2000000}},
+		{.id = EVENT_FENCE_STARTED, .node = 1, .at = {2100000}},
+		{.id = EVENT_GROUP_PLACED, .node = 2, .at = {2300000}, .arg = {CAUSE_FAILOVER, 1}},
+	};
 
-	names_keep(&volume, &names);
-	(void)store_append_event(w->api.store, &volume);
-	happen(w, &(struct event){.id = EVENT_NODE_SILENT,
-				  .node = 1,
-				  .group = UINT16_MAX,
-				  .resource = UINT16_MAX,
-				  .at = {2000000}});
-	happen(w, &(struct event){.id = EVENT_FENCE_STARTED,
-				  .node = 1,
-				  .group = UINT16_MAX,
-				  .resource = UINT16_MAX,
-				  .at = {2100000}});
-	happen(w, &(struct event){.id = EVENT_GROUP_PLACED,
-				  .node = 2,
-				  .group = 1,
-				  .resource = UINT16_MAX,
-				  .at = {2300000},
-				  .arg = {CAUSE_FAILOVER, 1}});
-}
+	for (const struct event *e = events; e < events + COUNT(events); e++) {
+		struct event_record record = {.event = *e,
+					      .origin_incarnation = 1,
+					      .wall_us = e->at.us,
+					      .here_wall_us = e->at.us};
 
-/* ---- the manager ---- */
-
-static bool listens(void)
-{
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0), r;
-
-	(void)snprintf(address.sun_path, sizeof address.sun_path, "%s/" MANAGER_SOCKET, directory);
-	r = connect(fd, (struct sockaddr *)&address, sizeof address);
-	(void)close(fd);
-	return r == 0;
-}
-
-static void start_manager(struct world *w)
-{
-	w->manager = fork();
-	assert_true(w->manager >= 0);
-	if (w->manager == 0)
-		_exit(manager_serve(directory) < 0);
-	while (!listens())
-		(void)usleep(1000);
-}
-
-/* A process that it had just begun has its socket for a moment longer. */
-static void end_manager(struct world *w)
-{
-	if (w->manager > 0) {
-		assert_int_equal(kill(w->manager, SIGKILL), 0);
-		assert_int_equal(waitpid(w->manager, NULL, 0), w->manager);
-		while (listens())
-			(void)usleep(1000);
+		record.event.group = e->id == EVENT_GROUP_PLACED ? 1 : UINT16_MAX;
+		record.event.resource = UINT16_MAX;
+		names_keep(&record, &(struct event_names){.name = name_of});
+		(void)store_append_event(api.store, &record);
 	}
-	w->manager = 0;
 }
 
-/* One that a test plays itself. */
-static int play_manager(void)
+static void make_core(void)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	static struct core_config config;
+	struct core *core;
 
-	(void)snprintf(address.sun_path, sizeof address.sun_path, "%s/" MANAGER_SOCKET, directory);
-	(void)unlink(address.sun_path);
-	assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof address), 0);
-	assert_int_equal(listen(fd, 1), 0);
-	return fd;
+	config_to_core(host->config, 0, &config);
+	assert_int_equal(core_new(&config, NULL, NULL, clock_boot(), &core), 0);
+	api.core_fd = memfd_create("core", MFD_CLOEXEC);
+	assert_int_equal(ftruncate(api.core_fd, (off_t)(MANAGER_CORE_AT + core_size())), 0);
+	memory = mmap(NULL, core_size(), PROT_READ | PROT_WRITE, MAP_SHARED, api.core_fd,
+		      MANAGER_CORE_AT);
+	host->core = core_place(core, memory);
 }
 
-/* ---- fixture ---- */
-
-static int begin(void **state)
+static int on_timer(sd_event_source *source, uint64_t, void *)
 {
-	struct world *w = calloc(1, sizeof *w);
-	struct durable_state *durable = calloc(1, sizeof *durable);
-	struct ctl_server_config config = {.path = path,
-					   .methods = agent_methods,
-					   .userdata = &w->api,
-					   .call_gone = call_gone};
+	manager_dispatch(api.manager, clock_boot());
+	return sd_event_source_set_time_relative(source, 10 * USEC_PER_MSEC);
+}
+
+static int begin(void **)
+{
+	const struct store_config store = {.directory = directory, .ring_records = 256};
+	static struct durable_state durable;
 	char error[STORE_ERROR_SIZE];
 
-	assert_non_null(w);
-	assert_non_null(durable);
-	w->host.config = make_config();
-	w->host.text = config_text;
-	w->api.host = &w->host;
-	if (store_new(&(struct store_config){.directory = directory, .ring_records = 256},
-		      &w->api.store, durable, error) < 0)
+	world = (struct host_world){.host.text = config_text};
+	world_begin(&world, make_config());
+	api_begin(host);
+	make_core();
+	if (store_new(&store, &api.store, &durable, error) < 0)
 		fail_msg("%s", error);
-	free(durable);
-	assert_true(sd_event_new(&w->f.event) >= 0);
-	w->host.event = w->f.event;
-	assert_int_equal(ctl_server_new(w->f.event, &config, &w->f.server), 0);
-	w->first = store_next_number(w->api.store);
-	make_history(w);
-	w->client = raw_connect();
-	*state = w;
+	first = store_next_number(api.store);
+	make_history();
+	assert_int_equal(ctl_start(&api), 0);
+	assert_true(sd_event_add_time(host->event, &timer, CLOCK_BOOTTIME, 0, 1, on_timer, NULL) >=
+		    0);
+	assert_true(sd_event_source_set_enabled(timer, SD_EVENT_ON) >= 0);
+	f = (struct fixture){.event = host->event, .server = api.ctl};
+	client = raw_connect();
 	return 0;
 }
 
-static int end(void **state)
+static int end(void **)
 {
-	static const char *const files[] = {MANAGER_SOCKET, EVENTS_FILE, STORE_LOCK_FILE,
-					    STATE_FILE};
-	struct world *w = *state;
+	static const char *const files[] = {EVENTS_FILE, STORE_LOCK_FILE, STATE_FILE};
+	_cleanup_close_ int folder = open(directory, O_PATH | O_CLOEXEC);
 
-	raw_close(&w->client);
-	w->f.server = ctl_server_free(w->f.server);
-	assert_null(w->api.asked);
-	manager_done(&w->api);
-	end_manager(w);
-	w->api.store = store_free(w->api.store, GENEROUS_US);
-	sd_event_unref(w->f.event);
-	(void)config_free(w->host.config);
-	free(w);
-	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
-		char file[200];
-
-		(void)snprintf(file, sizeof file, "%s/%s", directory, files[i]);
-		(void)unlink(file);
-	}
+	raw_close(&client);
+	ctl_stop(&api);
+	api.store = store_free(api.store, GENEROUS_US);
+	timer = sd_event_source_unref(timer);
+	(void)munmap(TAKE_PTR(host->core), core_size());
+	(void)close(api.core_fd);
+	world_end(&world);
+	(void)config_free(host->config);
+	for (size_t i = 0; i < COUNT(files); i++)
+		(void)unlinkat(folder, files[i], 0);
 	return 0;
 }
 
-/* The reply as text, which holds all of `parts`. */
-static void ask(struct world *w, const char *question, const char *const parts[])
-{
-	json_t *reply;
-	char *text;
+/* ---- clients ---- */
 
-	raw_send_text(&w->f, &w->client, question);
-	reply = raw_next(&w->f, &w->client);
-	text = json_dumps(reply, JSON_COMPACT);
-	assert_non_null(text);
+/* `parameters`: for json_of(). `flag`: "more" or "oneway"; NULL: none. */
+static void call(struct raw *by, const char *method, const char *parameters, const char *flag)
+{
+	json_t *json = json_pack("{s:s+, s:o, s:b}", "method", CTL_INTERFACE, method, "parameters",
+				 json_of(parameters), flag ?: "more", flag != NULL);
+	_cleanup_free_ char *text = json_dumps(json, JSON_COMPACT);
+
+	json_decref(json);
+	raw_send_text(&f, by, text);
+}
+
+/* The reply, which is good until the next one. */
+static const json_t *next_reply(struct raw *by)
+{
+	static json_t *reply;
+
+	json_decref(reply);
+	reply = raw_next(&f, by);
+	assert_non_null(reply);
+	return reply;
+}
+
+/* The reply as text, with ' for ", which has all of `parts`. It is good until the next one. */
+static const char *ask(const char *method, const char *parameters, const char *const parts[])
+{
+	static char *text;
+
+	call(&client, method, parameters, NULL);
+	free(text);
+	text = json_dumps(next_reply(&client), JSON_COMPACT);
+	for (char *c = text; (c = strchr(c, '"'));)
+		*c = '\'';
 	for (; *parts; parts++)
 		if (!strstr(text, *parts))
 			fail_msg("%s\nhas no %s", text, *parts);
-	free(text);
-	json_decref(reply);
+	return text;
 }
 
-#define EXPLAIN		      "{\"method\":\"io.holdfast.Agent.Explain\",\"parameters\":"
-#define ASK(w, question, ...) ask(w, question, (const char *const[]){__VA_ARGS__, NULL})
+#define ASK(method, parameters, ...) \
+	ask(method, parameters, (const char *const[]){__VA_ARGS__, NULL})
 
-/* ---- tests ---- */
+/* ---- answers ---- */
 
 TEST(manager_answers, begin, end)
 {
-	struct world *w = *state;
-
-	start_manager(w);
-	ASK(w, EXPLAIN "{\"group\":\"web\"}}", "\"title\":\"group web failed over from n2 to n3",
-	    "\"waits\":[\"n2 is away\",\"fencing of node n2 began ", "\"name\":\"group-placed\"");
-	ASK(w, EXPLAIN "{}}", "group web failed over");
-	ASK(w, EXPLAIN "{\"group\":\"empty\"}}", "there was no failover yet", "n2 is away");
-	ASK(w, EXPLAIN "{\"group\":\"none\"}}", "io.holdfast.Agent.NoSuchGroup", "\"none\"");
-	ASK(w, EXPLAIN "{\"group\":\"\"}}", "io.holdfast.Agent.NoSuchGroup");
-	ASK(w, EXPLAIN "{\"group\":1}}", "org.varlink.service.InvalidParameter", "group");
-	ASK(w, EXPLAIN "{\"number\":-1}}", "org.varlink.service.InvalidParameter", "number");
-	ASK(w, EXPLAIN "{\"number\":99}}", "io.holdfast.Agent.NoSuchEvent", "99");
-	ASK(w, "{\"method\":\"io.holdfast.Agent.GetFailovers\"}", "\"failovers\":[{",
-	    "\"group\":\"web\",\"planned\":false", "\"origin\":\"n1\"");
+	ASK("Explain", "{'group':'web'}", "'title':'group web failed over from n2 to n3",
+	    "'waits':['", "'name':'group-placed'");
+	ASK("Explain", "{}", "group web failed over");
+	ASK("Explain", "{'group':'empty'}", "there was no failover yet", "'waits':['");
+	ASK("Explain", "{'group':'none'}", "io.holdfast.Agent.NoSuchGroup", "'none'");
+	ASK("Explain", "{'group':''}", "io.holdfast.Agent.NoSuchGroup");
+	ASK("Explain", "{'group':1}", "org.varlink.service.InvalidParameter", "group");
+	ASK("Explain", "{'number':-1}", "org.varlink.service.InvalidParameter", "number");
+	ASK("Explain", "{'number':99}", "io.holdfast.Agent.NoSuchEvent", "99");
+	ASK("GetFailovers", "{}", "'failovers':[{", "'group':'web','planned':false",
+	    "'origin':'n1'");
+	ASK("GetStatus", "{}", "'cluster':'c'", "'quorate':false", "'name':'r3'");
+	ASK("VolumeDelete", "{'volume':'data'}", "NoSuchVolume");
 }
 
-/* The numbers of the next reply's events, "1 2 3", "older" if some are left out. */
-static void expect_events(struct world *w, struct raw *client, const char *wanted)
+/* The numbers of the next reply's events, "1 2 3", and whether some are left out. */
+static void expect_events(struct raw *by, const char *wanted)
 {
-	json_t *reply = raw_next(&w->f, client), *parameters = json_object_get(reply, "parameters");
-	json_t *events = json_object_get(parameters, "events"), *event;
+	const json_t *parameters = json_at(next_reply(by), "parameters"), *event;
 	char said[256] = "";
 	size_t i, n = 0;
 
-	json_array_foreach (events, i, event)
+	json_array_foreach (json_at(parameters, "events"), i, event)
 		n += (size_t)snprintf(said + n, sizeof said - n, "%s%d", n ? " " : "",
-				      (int)json_integer_value(json_object_get(event, "number")) -
-					      (int)w->first);
-	if (json_is_true(json_object_get(parameters, "left_out")))
+				      (int)json_integer_value(json_at(event, "number")) -
+					      (int)first);
+	if (json_is_true(json_at(parameters, "left_out")))
 		(void)snprintf(said + n, sizeof said - n, " and others");
 	assert_string_equal(said, wanted);
-	json_decref(reply);
-}
-
-static void ask_events(struct world *w, struct raw *client, const char *parameters, bool more)
-{
-	char text[512];
-
-	(void)snprintf(text, sizeof text,
-		       "{\"method\":\"io.holdfast.Agent.GetEvents\",\"parameters\":{%s}%s}",
-		       parameters, more ? ",\"more\":true" : "");
-	raw_send_text(&w->f, client, text);
 }
 
 TEST(events, begin, end)
@@ -315,204 +240,175 @@ TEST(events, begin, end)
 		{1, "since", 0, "1 and others"}, {9, "since", 3, ""},
 		{9, "since", 1000000, ""},
 	};
-	struct world *w = *state;
 	char text[100];
 
-	start_manager(w);
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		int n = snprintf(text, sizeof text, "\"limit\":%u", cases[i].limit);
-
-		if (cases[i].from)
-			(void)snprintf(text + n, sizeof text - (size_t)n, ",\"%s\":%d",
-				       cases[i].from, (int)w->first + cases[i].number);
-		ask_events(w, &w->client, text, false);
-		expect_events(w, &w->client, cases[i].wanted);
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		(void)snprintf(text, sizeof text,
+			       cases[i].from ? "{'limit':%u,'%s':%d}" : "{'limit':%u}",
+			       cases[i].limit, cases[i].from, (int)first + cases[i].number);
+		call(&client, "GetEvents", text, NULL);
+		expect_events(&client, cases[i].wanted);
 	}
-	ASK(w, "{\"method\":\"io.holdfast.Agent.GetEvents\",\"parameters\":{\"follow\":true}}",
-	    "InvalidParameter", "follow");
-	ASK(w, "{\"method\":\"io.holdfast.Agent.GetEvents\",\"parameters\":{\"limit\":-1}}",
-	    "InvalidParameter", "limit");
+	ASK("GetEvents", "{'follow':true}", "InvalidParameter", "follow");
+	ASK("GetEvents", "{'limit':-1}", "InvalidParameter", "limit");
 }
 
 /* Who follows takes no place of other questions, and hears of events although the manager has been
- * killed. His process ends with him. */
+ * ended. The next manager answers those. */
 TEST(followers, begin, end)
 {
-	struct raw followers[2 * QUESTIONS_MAX];
-	struct world *w = *state;
+	struct raw followers[MANY];
 
-	start_manager(w);
-	for (unsigned int i = 0; i < 2 * QUESTIONS_MAX; i++) {
+	for (unsigned int i = 0; i < MANY; i++) {
 		followers[i] = raw_connect();
-		ask_events(w, &followers[i], "\"follow\":true,\"limit\":1", true);
-		expect_events(w, &followers[i], "3");
+		call(&followers[i], "GetEvents", "{'follow':true,'limit':1}", "more");
+		expect_events(&followers[i], "3");
 	}
-	ASK(w, EXPLAIN "{}}", "group web failed over");
-	end_manager(w);
-	make_history(w);
-	store_call_readers(w->api.store);
-	for (unsigned int i = 0; i < 2 * QUESTIONS_MAX; i++) {
-		expect_events(w, &followers[i], "4 5 6 7");
+	ASK("Explain", "{}", "group web failed over");
+	proc_job_end(host->jobs, 1); /* the only one */
+	while (world.n_said == 0)
+		run_once(&f);
+	assert_int_equal(world.said[0].id, EVENT_MANAGER_ENDED);
+	make_history();
+	store_call_readers(api.store);
+	for (unsigned int i = 0; i < MANY; i++) {
+		expect_events(&followers[i], "4 5 6 7");
 		raw_close(&followers[i]);
 	}
-	run_until_clients(&w->f, 1);
+	run_until_clients(&f, 1);
+	ASK("Explain", "{}", "group web failed over");
 }
-
-#define SETTINGS "{\"method\":\"io.holdfast.Agent.GetSettings\",\"parameters\":"
 
 TEST(settings, begin, end)
 {
-	struct world *w = *state;
-
-	start_manager(w);
-	ASK(w, SETTINGS "{\"kind\":\"monitor\"}}", "\"name\":\"u\"", "\"name\":\"s\"", "hush4");
-	ASK(w, SETTINGS "{\"kind\":\"group\",\"name\":\"web\"}}", "[{\"name\":\"web\"", "failback");
-	ASK(w, SETTINGS "{\"kind\":\"cluster\",\"name\":\"x\"}}", "\"objects\":[{");
-	ASK(w, SETTINGS "{\"kind\":\"group\",\"name\":\"x\"}}", "NoSuchGroup", "\"group\":\"x\"");
-	ASK(w, SETTINGS "{\"kind\":\"group\",\"name\":1}}", "InvalidParameter", "name");
-	ASK(w, SETTINGS "{\"kind\":\"x\"}}", "InvalidParameter", "kind");
+	ASK("GetSettings", "{'kind':'monitor'}", "'name':'u'", "'name':'s'", "hush4");
+	ASK("GetSettings", "{'kind':'group','name':'web'}", "[{'name':'web'", "failback");
+	ASK("GetSettings", "{'kind':'cluster','name':'x'}", "'objects':[{");
+	ASK("GetSettings", "{'kind':'group','name':'x'}", "NoSuchGroup", "'group':'x'");
+	ASK("GetSettings", "{'kind':'group','name':1}", "InvalidParameter", "name");
+	ASK("GetSettings", "{'kind':'x'}", "InvalidParameter", "kind");
 }
 
-/* The text of GetConfig, and whether something is hidden in it. */
-static char *get_config(struct world *w, bool *ret_hidden)
+/* The text of GetConfig, in which something is `hidden` or not. */
+static const char *get_config(bool hidden)
 {
-	json_t *reply, *parameters;
-	char *text;
+	const json_t *reply;
 
-	raw_send_text(&w->f, &w->client, "{\"method\":\"io.holdfast.Agent.GetConfig\"}");
-	reply = raw_next(&w->f, &w->client);
-	parameters = json_object_get(reply, "parameters");
-	*ret_hidden = json_is_true(json_object_get(parameters, "hidden"));
-	text = strdup(json_string_value(json_object_get(parameters, "text")));
-	assert_non_null(text);
-	json_decref(reply);
-	return text;
+	call(&client, "GetConfig", "{}", NULL);
+	reply = next_reply(&client);
+	assert_int_equal(json_is_true(json_at(reply, "parameters.hidden")), hidden);
+	return json_string_value(json_at(reply, "parameters.text"));
 }
 
 /* Who may not change the configuration is shown no value that may be a secret. What he gets is a
  * configuration all the same: `holdfast simulate` reads it. */
 TEST(hidden, begin, end)
 {
-	struct world *w = *state;
-	struct config_report *report = calloc(1, sizeof *report);
-	_cleanup_free_ char *whole = config_print(w->host.config), *all = NULL, *rest = NULL;
-	_cleanup_free_ char *text = NULL;
-	struct config *again = NULL;
-	json_t *reply;
-	bool hidden;
+	_cleanup_free_ char *whole = config_print(host->config);
+	const char *text = get_config(false);
 
-	assert_non_null(report);
-	start_manager(w);
-	all = get_config(w, &hidden);
-	assert_false(hidden);
-	assert_string_equal(all, whole);
+	assert_string_equal(text, whole);
 	for (char c = '1'; c <= '6'; c++)
-		assert_non_null(strstr(all, (char[]){'h', 'u', 's', 'h', c, '\0'}));
-	ASK(w,
-	    "{\"method\":\"io.holdfast.Agent.Lower\",\"parameters\":"
-	    "{\"access\":\"operate\",\"origin\":\"n9\",\"uid\":7}}",
-	    "{}");
-	rest = get_config(w, &hidden);
-	assert_true(hidden);
-	assert_null(strstr(rest, "hush"));
-	assert_int_equal(config_load_text("again", rest, &again, report), 0);
-	(void)config_free(again);
-	free(report);
-	raw_send_text(&w->f, &w->client, SETTINGS "{\"kind\":\"resource\"}}");
-	reply = raw_next(&w->f, &w->client);
-	text = json_dumps(reply, JSON_COMPACT);
-	assert_non_null(strstr(text, "r3"));
+		assert_non_null(strstr(text, (char[]){'h', 'u', 's', 'h', c, '\0'}));
+	ASK("Lower", "{'access':'operate','origin':'n9','uid':7}", "{}");
+	text = get_config(true);
 	assert_null(strstr(text, "hush"));
-	json_decref(reply);
+	(void)config_free(load(text));
+	assert_null(strstr(ASK("GetSettings", "{'kind':'resource'}", "r3"), "hush"));
 }
 
 /* Replies that nobody reads wait for themselves alone. */
 TEST(slow_clients, begin, end)
 {
-	struct world *w = *state;
-	struct raw slow[2 * QUESTIONS_MAX];
+	struct raw slow[MANY];
 
-	start_manager(w);
-	for (unsigned int i = 0; i < 2 * QUESTIONS_MAX; i++) {
+	for (unsigned int i = 0; i < MANY; i++) {
 		slow[i] = raw_connect();
 		for (unsigned int k = 0; k < 300; k++)
-			raw_send_text(&w->f, &slow[i], EXPLAIN "{}}");
+			call(&slow[i], "Explain", "{}", NULL);
 	}
-	ASK(w, EXPLAIN "{}}", "group web failed over");
-	for (unsigned int i = 0; i < 2 * QUESTIONS_MAX; i++)
+	ASK("Explain", "{}", "group web failed over");
+	for (unsigned int i = 0; i < MANY; i++)
 		raw_close(&slow[i]);
-	run_until_clients(&w->f, 1);
+	run_until_clients(&f, 1);
 }
 
-TEST(oneway_question, begin, end)
+/* Neither a question nor an order that is refused gets a reply. */
+TEST(oneway, begin, end)
 {
-	struct world *w = *state;
-
-	start_manager(w);
-	raw_send_text(&w->f, &w->client,
-		      "{\"method\":\"io.holdfast.Agent.GetFailovers\",\"oneway\":true}");
-	ASK(w, EXPLAIN "{}}", "group web failed over");
+	call(&client, "GetFailovers", "{}", "oneway");
+	call(&client, "VolumeDelete", "{'volume':'data'}", "oneway");
+	ASK("Explain", "{}", "group web failed over");
 }
 
-TEST(no_manager, begin, end)
-{
-	struct world *w = *state;
+/* ---- copies (manage/look.c), made by this process while another one is the agent ---- */
 
-	ASK(w, EXPLAIN "{}}", "does not run on n1", "systemctl restart holdfast-manager");
-	start_manager(w);
-	ASK(w, EXPLAIN "{}}", "group web failed over");
-	end_manager(w);
-	ASK(w, EXPLAIN "{}}", "does not run on n1");
-	start_manager(w); /* its socket is still there */
-	ASK(w, EXPLAIN "{}}", "group web failed over");
+#define TURNS	     1500
+#define CONFIG_TURNS 100 /* so many have the same configuration */
+
+void facts_collect(const struct question *)
+{
 }
 
-/* It hangs with a question in hand, and is killed then. The client is told, and goes on. */
-TEST(manager_dies, begin, end)
+uint64_t line_say(struct word)
 {
-	struct world *w = *state;
-
-	start_manager(w);
-	assert_int_equal(kill(w->manager, SIGSTOP), 0);
-	raw_send_text(&w->f, &w->client, EXPLAIN "{}}");
-	while (!w->api.asked)
-		run_once(&w->f);
-	end_manager(w);
-	ASK(w, EXPLAIN "{}}", "could not answer");
-	assert_non_null(raw_next(&w->f, &w->client));
-	start_manager(w);
-	ASK(w, EXPLAIN "{}}", "group web failed over");
+	return (uint64_t)usleep(100); /* the board is written anew in any case */
 }
 
-/* A client that may have got half a reply gets no other one. */
-TEST(half_a_reply, begin, end)
+/* Each turn puts its number all over core and board. The cluster's name, a letter, counts the
+ * configurations, and is also the first byte of the core. */
+static void write_turn(unsigned int turn)
 {
-	struct world *w = *state;
-	int listener = play_manager(), line;
+	char *name = strchr(config_text, '"') + 1, number[16];
 
-	raw_send_text(&w->f, &w->client, EXPLAIN "{}}");
-	while (!w->api.asked)
-		run_once(&w->f);
-	line = accept(listener, NULL, NULL);
-	assert_int_equal(send(line, MANAGER_BEGINS, 1, 0), 1);
-	(void)close(line);
-	expect_end(&w->f, &w->client);
-	(void)close(listener);
+	board_turn_begins(api.board, clock_boot());
+	if (turn % CONFIG_TURNS == 0) {
+		++*name;
+		board_config_changed(&api);
+	}
+	memset(memory, (int)turn, core_size());
+	memory[0] = (uint8_t)*name;
+	board_turn_ends(api.board);
+	(void)snprintf(number, sizeof number, "%u", turn);
+	api.late_us_max = turn;
+	for (warnings.n = 0; warnings.n < WARNINGS_MAX;)
+		warnings.text[warnings.n++] = number;
+	board_write(&api);
+	warnings.n = 0;
 }
 
-TEST(client_gone, begin, end)
+void core_disk_info(const struct core *, ha_time, struct core_disk_info *ret)
 {
-	struct world *w = *state;
-	int listener = play_manager();
+	*ret = (struct core_disk_info){}; /* board_write() asks, and this core is none */
+}
 
-	raw_send_text(&w->f, &w->client, EXPLAIN "{}}");
-	while (!w->api.asked)
-		run_once(&w->f);
-	raw_close(&w->client);
-	w->client = (struct raw){.fd = -1};
-	run_until_clients(&w->f, 0);
-	assert_null(w->api.asked);
-	(void)close(listener);
+TEST(never_torn, begin, end)
+{
+	const int fds[] = {api.board_fd, api.core_fd, store_events_fd(api.store)};
+	static struct question q;
+	pid_t agent;
+
+	assert_int_equal(look_open(&q, fds), 0);
+	write_turn(1);
+	agent = fork();
+	if (agent == 0) {
+		for (unsigned int turn = 2; turn < TURNS; turn++) {
+			write_turn(turn);
+			(void)usleep(turn % 8 * 100);
+		}
+		_exit(0);
+	}
+	while (waitpid(agent, NULL, WNOHANG) == 0) {
+		const uint8_t *core;
+
+		look(&q);
+		core = (const uint8_t *)q.core;
+		assert_int_equal(core[0], q.config->cluster_name[0]);
+		assert_int_equal(memcmp(core + 1, core + 2, core_size() - 2), 0);
+		assert_int_equal(core[0], 'c' + q.board->late_us_max / CONFIG_TURNS);
+		for (size_t i = 0; i < WARNINGS_MAX; i++)
+			assert_int_equal(atoi(q.board->warnings[i]), q.board->late_us_max);
+	}
 }
 
 int main(void)

@@ -64,7 +64,7 @@ static void pass(struct fixture *f, unsigned int ms)
 
 static struct arbiter_info info(const struct fixture *f, size_t i)
 {
-	struct arbiter_info info = {.address = NULL};
+	struct arbiter_info info = {0};
 
 	assert_true(arbiters_info(f->arbiters, i, &info));
 	return info;

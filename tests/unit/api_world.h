@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TESTS_UNIT_API_WORLD_H
+#define HF_TESTS_UNIT_API_WORLD_H
+
+/* For tests of agent/api and manage: an agent whose other modules have nothing to tell, and JSON
+ * that is easy to write and to check. */
+#include "agent/api/internal.h"
+#include "manage/question.h"
+#include "tests/unit/test.h"
+#include "util/clock.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define COUNT(list) (sizeof(list) / sizeof *(list))
+
+static struct api api;
+static struct obstacles obstacles;
+static struct warnings warnings;
+
+/* Of a module that is all zero, board_write() learns nothing. */
+static inline void api_begin(struct host *host)
+{
+	static uint64_t zero[1 << 19];
+	static struct kernel_path kernel;
+	static struct own_watchdog watchdog;
+	void *idle = zero;
+
+	kernel.host = watchdog.host = host;
+	obstacles = (struct obstacles){0};
+	api = (struct api){.host = host,
+			   .apply = idle,
+			   .arbiters = idle,
+			   .reach = idle,
+			   .fencing = idle,
+			   .lan = idle,
+			   .monitors = idle,
+			   .etcd = idle,
+			   .volumes = idle,
+			   .kernel = &kernel,
+			   .obstacles = &obstacles,
+			   .watchdog = &watchdog,
+			   .warnings = &warnings};
+}
+
+/* ---- JSON ---- */
+
+/* `text` has ' in the place of ". */
+static inline json_t *json_of(const char *text)
+{
+	_cleanup_free_ char *copy = strdup(text);
+	json_t *json;
+
+	for (char *c = copy; (c = strchr(c, '\''));)
+		*c = '"';
+	json = json_loads(copy, 0, NULL);
+	if (!json)
+		fail_msg("this is no JSON: %s", text);
+	return json;
+}
+
+/* By a path such as "servers.1.name"; NULL: there is none. */
+static inline const json_t *json_at(const json_t *json, const char *path_of)
+{
+	_cleanup_free_ char *words = strdup(path_of);
+	char *rest = words;
+
+	for (const char *word; (word = strsep(&rest, "."));)
+		json = json_is_array(json) ? json_array_get(json, (size_t)atoi(word))
+					   : json_object_get(json, word);
+	return json;
+}
+
+/* `wanted` is for json_of(): an object of paths, and what stands at each. */
+static inline void json_has(const json_t *json, const char *wanted)
+{
+	json_t *all = json_of(wanted), *value;
+	const char *key;
+
+	json_object_foreach (all, key, value)
+		if (!json_equal(json_at(json, key), value))
+			fail_msg("%s of %s\nis not so in %s", key, wanted, json_dumps(json, 0));
+	json_decref(all);
+}
+
+#endif
