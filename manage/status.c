@@ -235,10 +235,11 @@ json_t *status_of(const struct question *q, const json_t *only)
 	json_t *status = or_end(head_json(q));
 
 	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
-		json_t *rows = json_array();
+		json_t *rows;
 
 		if (only && !names_have(only, lists[i].name))
 			continue;
+		rows = json_array();
 		for (size_t k = 0; k < lists[i].n; k++)
 			(void)json_array_append_new(rows, or_end(lists[i].row(q, k)));
 		(void)json_object_set_new(status, lists[i].name, rows);
