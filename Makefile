@@ -126,9 +126,16 @@ $(B)/obj/agent/core_layout.o: $(B)/obj/agent/core_layout.c agent/layout.h
 	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
 $(B)/lib/libagent.a: $(B)/obj/agent/core_layout.o
 
+# What holdfastd and holdfast-work tell each other (agent/work.h).
+$(B)/obj/agent/work_form.c: proc/helper.h monitor/worker.h agent/files/files.h $(addprefix include/,proc.h monitor.h event.h cluster.h)
+	$(call say,GEN,$@)mkdir -p $(@D); printf '#include "agent/work.h"\nchar work_form[] = "$(VERSION)-%s";\n' $$(cat $^ | cksum | cut -d' ' -f1) >$@
+$(B)/obj/agent/work_form.o: $(B)/obj/agent/work_form.c agent/work.h | libraries
+	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
+$(B)/lib/libagent.a: $(B)/obj/agent/work_form.o
+
 # ---- programs ----
 PROGRAMS := $(if $(wildcard agent/main.c),$(B)/bin/holdfastd) $(if $(wildcard cli/main.c),$(B)/bin/holdfast) \
-            $(B)/bin/holdfast-manager $(B)/bin/holdfast-ocf \
+            $(B)/bin/holdfast-work $(B)/bin/holdfast-manager $(B)/bin/holdfast-ocf \
             $(if $(wildcard ctl/channel/main.c),$(B)/bin/holdfast-channel) \
             $(if $(wildcard ctl/site/main.c),$(B)/bin/holdfast-site) \
             $(if $(wildcard ctl/etcd/main.c),$(B)/bin/holdfast-etcd) \
@@ -144,8 +151,10 @@ all: $(PROGRAMS) ##! build the programs (default), into build/bin
 
 link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(PKG_LIBS) $(1)
-$(B)/bin/holdfastd: $(B)/obj/agent/main.o $(call lib,$(AGENT) report store config proc resource monitor fence ctl/site ctl/channel ctl net hb core core/events util)
+$(B)/bin/holdfastd: $(B)/obj/agent/main.o $(call lib,$(AGENT) report store config proc resource monitor fence ctl/site ctl/channel ctl net hb core core/events util) | $(B)/bin/holdfast-work
 	$(call link,$(EXPAT_LIBS))
+$(B)/bin/holdfast-work: $(B)/obj/agent/main_work.o $(call lib,$(AGENT) monitor config resource proc net ctl core core/events util)
+	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
 $(B)/bin/holdfast-manager: $(B)/obj/manage/main.o $(call lib,manage report store config resource proc net ctl core core/events util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
 PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_node crm_resource pacemakerd

@@ -33,6 +33,7 @@ struct agent_options {
 	const char *config_path;
 	const char *node;	/* NULL: the host name */
 	const char *trace_path; /* NULL: none */
+	bool debug;
 };
 
 struct resume;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The other side of files.c: a process of its own, which may wait for disks and other nodes. */
+/* The other side of files.c, in holdfast-work: a process that may wait for disks and other nodes. */
 #include "agent/files/files.h"
 
 #include "include/config.h"
@@ -11,12 +11,11 @@
 #include "include/resource.h"
 #include "util/clock.h"
 #include "util/file.h"
-#include "util/parse.h"
+#include "util/program.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -62,6 +61,29 @@ static int join(char out[PATH_MAX], const char *directory, const char *name)
 }
 
 /* ---- keep, forget ---- */
+
+/* One round that writes nothing, by a process of its own: it ends when there is no more to do. */
+static bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE])
+{
+	const struct etcd_round round = {.kind = ETCD_ROUND, .round = 1};
+	struct etcd_reply reply = {.result = -EPIPE, .text = "the process that asks it has failed"};
+	struct etcd_settings settings = {0};
+	char program[PATH_MAX], *argv[] = {(char[]){ETCD_PROGRAM}, NULL};
+	int fds[2];
+
+	if (!config_partner(config) || program_find(ETCD_PROGRAM, program) < 0 ||
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
+		return true; /* nobody asks it either; that is said elsewhere */
+	memset(settings.secret, 1, sizeof settings.secret); /* any will do for this question */
+	if (etcd_send_settings(fds[0], config, &settings) >= 0 &&
+	    send(fds[0], &round, sizeof round, MSG_NOSIGNAL) >= 0 &&
+	    shutdown(fds[0], SHUT_WR) >= 0 && program_complete(argv, fds[1], fds[1], -1) >= 0)
+		(void)!recv(fds[0], &reply, sizeof reply, MSG_DONTWAIT);
+	(void)close(fds[0]);
+	(void)close(fds[1]);
+	(void)snprintf(why, ETCD_TEXT_SIZE, "%.*s", ETCD_TEXT_SIZE - 1, reply.text);
+	return reply.result >= 0;
+}
 
 /* Rule C8: tries arbiters, etcd and quorum disk with the new settings, from this node. */
 static void try_deciders(const struct config *config, unsigned int deciders,
@@ -340,64 +362,48 @@ int files_main(int argc, char **argv)
 	return 64;
 }
 
-/* ---- config.applied ---- */
+/* ---- one job after the other: starting a process costs more than most jobs ---- */
 
-int files_parse_hash(const char *text, uint64_t *ret)
+/* The arguments are in `text`. False: none comes any more. */
+static bool take_order(char text[FILES_ORDER_MAX], char *argv[FILES_ARGS_MAX + 2], int *ret_argc)
 {
-	uint64_t hash = 0;
-
-	if (strlen(text) != 16 || text[strspn(text, "0123456789abcdef")] != '\0')
-		return -EINVAL;
-	for (; *text; text++)
-		hash = hash << 4 | (uint64_t)(*text <= '9' ? *text - '0' : *text - 'a' + 10);
-	*ret = hash;
-	return 0;
-}
-
-/* The word behind `key` on the next line. */
-static int take_line(const char **text, const char *key, char *ret, size_t size)
-{
-	size_t n = strcspn(*text, "\n"), k = strlen(key);
-
-	if ((*text)[n] != '\n' || n <= k || strncmp(*text, key, k) != 0 || (*text)[k] != ' ' ||
-	    n - k - 1 >= size)
-		return -EBADMSG;
-	memcpy(ret, *text + k + 1, n - k - 1);
-	ret[n - k - 1] = '\0';
-	*text += n + 1;
-	return 0;
-}
-
-int files_parse_applied(const char *text, struct config_applied *ret)
-{
-	char generation[24], hash[24], wall[24];
-	struct config_applied applied;
-
-	if (take_line(&text, "generation", generation, sizeof generation) < 0 ||
-	    take_line(&text, "hash", hash, sizeof hash) < 0 ||
-	    take_line(&text, "wall_us", wall, sizeof wall) < 0 || *text ||
-	    parse_u64(generation, 0, EPOCH_MAX, &applied.generation) < 0 ||
-	    files_parse_hash(hash, &applied.hash) < 0 ||
-	    parse_u64(wall, 0, UINT64_MAX, &applied.wall_us) < 0)
-		return -EBADMSG;
-	*ret = applied;
-	return 0;
-}
-
-int files_read_applied(const char *directory, struct config_applied *ret)
-{
-	char path[PATH_MAX], text[256];
-	_cleanup_close_ int fd = -1;
+	struct pollfd line = {.fd = STDOUT_FILENO, .events = POLLIN};
+	union files_control control;
+	struct iovec part = {text, FILES_ORDER_MAX};
+	struct msghdr message = {.msg_iov = &part,
+				 .msg_iovlen = 1,
+				 .msg_control = control.bytes,
+				 .msg_controllen = sizeof control.bytes};
+	const struct cmsghdr *head;
 	ssize_t n;
+	int memory, argc = 1;
 
-	if (join(path, directory, CONFIG_APPLIED) < 0)
-		return -ENAMETOOLONG;
-	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	n = read(fd, text, sizeof text - 1);
-	if (n < 0)
-		return -errno;
-	text[n] = '\0';
-	return files_parse_applied(text, ret);
+	if (poll(&line, 1, FILES_STAY_US / USEC_PER_MSEC) <= 0)
+		return false;
+	n = recvmsg(line.fd, &message, MSG_CMSG_CLOEXEC);
+	head = n > 0 ? CMSG_FIRSTHDR(&message) : NULL;
+	if (!head || text[n - 1] != '\0')
+		return false;
+	memcpy(&memory, CMSG_DATA(head), sizeof memory);
+	for (char *at = text; at < text + n && argc <= FILES_ARGS_MAX; at += strlen(at) + 1)
+		argv[argc++] = at;
+	argv[argc] = NULL;
+	*ret_argc = argc;
+	n = dup2(memory, STDIN_FILENO);
+	(void)close(memory);
+	return n >= 0;
+}
+
+int files_stay(int argc, char **argv)
+{
+	char text[FILES_ORDER_MAX], *next[FILES_ARGS_MAX + 2] = {argv[0]};
+
+	do {
+		int code = files_main(argc, argv);
+
+		if (send(STDOUT_FILENO, &code, sizeof code, MSG_NOSIGNAL) < 0)
+			return code;
+		argv = next;
+	} while (take_order(text, next, &argc));
+	return FILES_GONE;
 }

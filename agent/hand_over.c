@@ -3,9 +3,11 @@
  * killed, and the service manager starts this version, which goes on (docs/kernel.md, K16). */
 #include "agent/agent.h"
 #include "agent/resume.h"
+#include "agent/work.h"
 
 #include "util/clock.h"
 #include "util/log.h"
+#include "util/program.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -91,6 +93,12 @@ static int hand_over(const char *run_directory, uint64_t config)
 			"the holdfastd that runs on this node stays: its configuration file was "
 			"changed, and that is not in force yet. Put it in force (holdfast config "
 			"apply) or take it back, then: holdfastd --hand-over");
+		return -EBUSY;
+	}
+	if (program_find(WORK_PROGRAM, (char[PATH_MAX]){0}) < 0) {
+		log_warning(
+			"the holdfastd that runs on this node stays: the next one would check no "
+			"monitors, since " WORK_PROGRAM " is missing. Install Holdfast again");
 		return -EBUSY;
 	}
 	r = ask(former.pid, limit);

@@ -42,6 +42,7 @@ struct host {
 	struct core *core;     /* to be asked; NULL: it has not begun */
 	sd_event *event;
 	struct proc_jobs *jobs; /* runs programs */
+	struct proc_jobs *work; /* runs what holdfast-work does (agent/work.h) */
 
 	/* Keeps an event, and tells journal, clients and peers of it at the end of the turn. */
 	void (*record)(struct host *host, const struct event *event);

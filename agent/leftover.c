@@ -9,6 +9,8 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
 /* A group that does not start by itself may still be served by another cluster on this node, which
  * goes on (rule G24). Our addresses are found by their mark, or without marks by this list. */
@@ -74,13 +76,14 @@ void leftover_clean(struct agent *agent)
 
 /* ---- holdfastd --cleanup ---- */
 
+/* Also one that hangs, and has a full queue. */
 static bool agent_answers(const char *socket_path)
 {
-	struct ctl_client *client = NULL;
-	int r = ctl_client_connect(socket_path, &client);
+	_cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	struct sockaddr_un address;
 
-	(void)ctl_client_free(client);
-	return r >= 0;
+	return fd >= 0 && ctl_address(socket_path, &address) >= 0 &&
+	       (connect(fd, (struct sockaddr *)&address, sizeof address) == 0 || errno == EAGAIN);
 }
 
 /* Without a configuration the mark that the kernel keeps with an address has to do. */

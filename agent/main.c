@@ -125,6 +125,7 @@ static int take_option(int option, struct arguments *a)
 		return 0;
 	case OPTION_DEBUG:
 		log_set_level(LOG_LEVEL_DEBUG);
+		a->agent.debug = true;
 		return 0;
 	case OPTION_TRACE:
 		a->agent.trace_path = optarg;

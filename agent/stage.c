@@ -62,7 +62,9 @@ int stage_new(struct host *host, struct monitors **ret)
 	const struct monitors_config config = {
 		.event = host->event,
 		.priority = AGENT_PRIORITY_EXEC,
+		.jobs = host->work,
 		.config = host->config,
+		.text = host->text,
 		.verdict = on_verdict,
 		.settled = on_settled,
 		.died = on_died,

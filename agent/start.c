@@ -16,6 +16,7 @@
 #include "agent/machine/kernel.h"
 #include "agent/resume.h"
 #include "agent/stage.h"
+#include "agent/work.h"
 #include "agent/guard/watchdog.h"
 #include "agent/machine/realtime.h"
 
@@ -109,9 +110,14 @@ static int open_files(struct agent *agent, struct durable_state *ret_state, bool
 
 static int start_processes(struct agent *agent)
 {
+	const struct proc_resident work = {
+		.argv = {WORK_PROGRAM, work_form, agent->options->debug ? "--debug" : NULL}};
 	int r = proc_jobs_new(agent->host.event, AGENT_PRIORITY_EXEC,
 			      agent->host.config->run_directory, &agent->host.jobs);
 
+	if (r >= 0)
+		r = proc_jobs_new_resident(agent->host.event, AGENT_PRIORITY_EXEC, &work,
+					   &agent->host.work);
 	if (r < 0)
 		log_err("cannot start the process that starts programs: %s", strerror(-r));
 	else
@@ -538,6 +544,7 @@ struct agent *agent_free(struct agent *agent)
 	agent->databases = databases_free(agent->databases);
 	agent->resources = resources_free(agent->resources);
 	agent->host.jobs = proc_jobs_free(agent->host.jobs);
+	agent->host.work = proc_jobs_free(agent->host.work);
 	kernel_stop(&agent->kernel);
 	agent->lan = hb_lan_free(agent->lan);
 	agent->net = net_free(agent->net);

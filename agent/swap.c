@@ -121,7 +121,7 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
 	}
 	agent->host.publish(&agent->host); /* while numbers mean what they did */
 	agent->host.config = config;
-	r = monitor_reconfigure(agent->monitors, config);
+	r = monitor_reconfigure(agent->monitors, config, agent->apply->pending_text);
 	if (r < 0) {
 		agent->host.config = old;
 		(void)snprintf(why, APPLY_PROBLEM, "%s", strerror(-r));

@@ -4,12 +4,14 @@
 
 /*
  * The drivers of monitors, as the agent sees them: orders go to a process of its own
- * ("holdfast-monitor"), verdicts and figures come back. Nothing here waits for it. If it dies it
- * is started again with the same orders, and verdicts stay as they were meanwhile.
+ * ("holdfast-monitor", a job of holdfast-work), verdicts and figures come back. Nothing here waits
+ * for it. If it dies it is started again with the same orders, and verdicts stay as they were
+ * meanwhile.
  */
 
 #include "include/config.h"
 #include "include/event.h"
+#include "include/proc.h"
 
 #include <systemd/sd-event.h>
 
@@ -42,9 +44,11 @@ struct monitors;
 
 struct monitors_config {
 	sd_event *event;
-	int64_t priority; /* of the event sources */
-	/* The monitors, and what fip and userspace need. Must stay as long as they do. */
+	int64_t priority;	/* of the event sources */
+	struct proc_jobs *jobs; /* of a resident program that knows "monitor": monitor_main() */
+	/* The configuration, and the text that the process reads it from. Both must stay. */
 	const struct config *config;
+	const char *text;
 	/* `status` is NORMAL, CAUTION or ERROR of enum monitor_status; ERROR again after each
 	 * further round of retries. At most MONITOR_VERDICTS_MAX before settled() is called. */
 	void (*verdict)(uint16_t monitor, uint8_t status, const char *text, void *userdata);
@@ -57,13 +61,15 @@ struct monitors_config {
 
 #define MONITOR_VERDICTS_MAX 64
 
-/* Starts the process: call it early, while little is open. */
+/* Starts the process. */
 _must_check_ int monitor_new(const struct monitors_config *config, struct monitors **ret);
-/* Ends the process in good order (it may take a moment more); no verdict follows. */
+/* Ends the process in good order (it may take a moment more); no verdict follows. The loop must not
+ * run again until `jobs` is freed. */
 struct monitors *monitor_free(struct monitors *monitors);
 /* Ends the process likewise and starts one for another configuration, with the same orders for
  * monitors of the same name. Both configurations must be there. -ENOMEM: nothing has changed. */
-_must_check_ int monitor_reconfigure(struct monitors *monitors, const struct config *config);
+_must_check_ int monitor_reconfigure(struct monitors *monitors, const struct config *config,
+				     const char *text);
 
 /* What CORE_ACTION_MONITOR and CORE_ACTION_RATIO say. */
 void monitor_order(struct monitors *monitors, uint16_t monitor, bool run, bool failing);
@@ -77,7 +83,11 @@ void monitor_stats_refresh(struct monitors *monitors);
 ha_time monitor_deadline(const struct monitors *monitors);
 void monitor_dispatch(struct monitors *monitors, ha_time now);
 
-/* The process, for tests; 0: there is none now. */
-pid_t monitor_pid(const struct monitors *monitors);
+/* ---- in the other process ---- */
+
+/* Reads the configuration from standard input, and goes on with monitor_work(). */
+int monitor_main(int argc, char **argv);
+/* Checks as it is ordered through standard output, a SOCK_SEQPACKET. Returns if it cannot. */
+int monitor_work(const struct config *config);
 
 #endif

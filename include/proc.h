@@ -29,9 +29,9 @@
 struct proc_program {
 	const char *name;  /* of a job: names its lines in the journal */
 	char *const *argv; /* argv[0] is an absolute path, or PROC_SELF */
-	/* What the new process does in place of a program; returns its exit status. It is a copy of
-	 * this process (for a job: as it was at proc_jobs_new()), and free of all that a program is
-	 * free of. That takes a third of the time of PROC_SELF. NULL: a program. */
+	/* Of a watched one: what the new process does in place of a program; returns its exit
+	 * status. It is a copy of this process, and free of all that a program is free of. NULL: a
+	 * program. */
 	int (*here)(int argc, char **argv);
 	char *const *env; /* NULL: a PATH, and nothing else */
 	/* More variables, as "NAME=file": the new process takes the first line of a file that only
@@ -96,6 +96,24 @@ struct proc_jobs;
  * found again by the run directory; NULL: there are none. */
 _must_check_ int proc_jobs_new(sd_event *event, int64_t priority, const char *run_directory,
 			       struct proc_jobs **ret);
+
+/*
+ * A program of ours that is started once and stays in memory. Its jobs are copies of it, in which
+ * argv[0] says what to do: they begin also when the disk with the programs is gone, and an upgrade
+ * does not change them. What they print goes where our messages go.
+ */
+struct proc_resident {
+	char *argv[4]; /* the first one as for program_find(); the strings must stay */
+	/* For tests: no program, but a copy of this process that has this for proc_serve(). */
+	int (*work)(int argc, char **argv);
+};
+/* As proc_jobs_new(), without cgroups. If the program is missing, each job answers with that. */
+_must_check_ int proc_jobs_new_resident(sd_event *event, int64_t priority,
+					const struct proc_resident *resident,
+					struct proc_jobs **ret);
+/* In that program: each job is `work`, which returns its exit status. Ends with the agent. */
+_Noreturn void proc_serve(int (*work)(int argc, char **argv));
+
 /* Kills what still runs and does not outlive us; nothing is answered any more. */
 struct proc_jobs *proc_jobs_free(struct proc_jobs *jobs);
 /* Programs that have not ended, the stuck ones included. */
@@ -211,6 +229,8 @@ struct proc_child {
 
 /* Returns the process number of the child. *ret_fd: our end, non-blocking. */
 _must_check_ pid_t proc_fork(const struct proc_child *child, int *ret_fd);
+/* As proc_child.deaf, for this process. */
+void proc_set_deaf(bool deaf);
 /* In a process that is no part of the agent's service: signals, scheduling, umask and the rights of
  * the OOM killer are those of any program. */
 void proc_reset(void);

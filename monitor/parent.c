@@ -4,16 +4,16 @@
 
 #include "monitor/worker.h"
 #include "util/clock.h"
+#include "util/file.h"
 #include "util/log.h"
 
 #include <assert.h>
 #include <errno.h>
-#include <signal.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 
 /* How many starts within the window are made at once; further ones wait. */
 #define STARTS_MAX	 3
@@ -23,7 +23,6 @@
 #define ASK_US	    (5 * USEC_PER_SEC)
 #define ANSWER_US   (60 * USEC_PER_SEC)
 #define REPORTS_MAX (MONITOR_VERDICTS_MAX / MONITOR_REPORT_MAX) /* taken in one turn */
-#define ZOMBIES_MAX 4
 
 /* What one monitor was ordered; verdicts of earlier turns are stale. */
 struct ordered {
@@ -40,10 +39,9 @@ struct monitors {
 	bool unsent; /* something has changed */
 	bool full;   /* the socket has no room */
 	/* the process */
-	pid_t pid; /* 0: none */
+	uint32_t job; /* 0: none */
 	int socket;
 	sd_event_source *source;
-	pid_t zombies[ZOMBIES_MAX]; /* former ones that have not ended yet */
 	unsigned int starts;
 	ha_time starts_since;
 	ha_time start_at; /* another one; NEVER: it runs */
@@ -56,27 +54,13 @@ static int start(struct monitors *m, ha_time now);
 
 /* ---- the process ---- */
 
-static void reap(struct monitors *m)
-{
-	for (int i = 0; i < ZOMBIES_MAX; i++)
-		if (m->zombies[i] > 0 && waitpid(m->zombies[i], NULL, WNOHANG) != 0)
-			m->zombies[i] = 0;
-}
-
 /* Closes what leads to the process, which ends by itself when its socket is closed. */
 static void let_go(struct monitors *m)
 {
 	m->source = sd_event_source_disable_unref(m->source);
 	cleanup_closep(&m->socket);
 	m->socket = -1;
-	reap(m);
-	for (int i = 0; m->pid > 0 && i < ZOMBIES_MAX; i++)
-		if (m->zombies[i] == 0) {
-			m->zombies[i] = m->pid;
-			m->pid = 0;
-		}
-	m->pid = 0; /* no room: init reaps it after us */
-	reap(m);
+	m->job = 0;
 }
 
 /* All that is in force has to be said again. */
@@ -111,33 +95,27 @@ static void died(struct monitors *m, const char *text, ha_time now)
 	m->config.died(text, wait_us, m->config.userdata);
 }
 
-/* The process has ended: tells how, if that is known. */
-static void socket_ended(struct monitors *m, ha_time now)
+static void on_end(uint32_t job, const struct proc_end *end, void *userdata)
 {
-	pid_t pid = m->pid;
-	char text[EVENT_TEXT_SIZE] = "the monitor process has ended";
-	int status = 0;
+	struct monitors *m = userdata;
+	char text[EVENT_TEXT_SIZE];
 
-	if (pid > 0 && waitpid(pid, &status, WNOHANG) == pid) {
-		m->pid = 0;
-		if (WIFSIGNALED(status))
-			(void)snprintf(text, sizeof text,
-				       "the monitor process was killed by signal %d",
-				       WTERMSIG(status));
-		else
-			(void)snprintf(text, sizeof text,
-				       "the monitor process ended with exit status %d",
-				       WEXITSTATUS(status));
-	}
+	if (job != m->job)
+		return; /* one that was let go */
+	(void)snprintf(text, sizeof text, "the monitor process has ended (%.60s)",
+		       end->text[0] ? end->text : "exit status 0");
+	if (end->how == PROC_NOT_RUN)
+		m->unsent =
+			true; /* its orders may not have arrived: first waits are still to come */
 	let_go(m);
-	died(m, text, now);
+	died(m, end->how == PROC_NOT_RUN ? end->text : text, clock_boot());
+	m->config.settled(m->config.userdata);
 }
 
 /* The worker is there, but answers nothing. */
 static void kill_hanging(struct monitors *m, ha_time now)
 {
-	if (m->pid > 0)
-		(void)kill(m->pid, SIGKILL);
+	proc_job_end(m->config.jobs, m->job);
 	let_go(m);
 	died(m, "the monitor process hung and was killed", now);
 }
@@ -257,8 +235,8 @@ static int on_socket(sd_event_source *source, int fd, uint32_t events, void *use
 
 		if (n < 0 && (errno == EAGAIN || errno == EINTR))
 			break;
-		if (n <= 0) {
-			socket_ended(m, clock_boot());
+		if (n <= 0) { /* on_end() follows */
+			(void)sd_event_source_set_enabled(source, SD_EVENT_OFF);
 			break;
 		}
 		if (n == (ssize_t)sizeof report)
@@ -292,7 +270,7 @@ static void ask(struct monitors *m, ha_time now)
 
 void monitor_stats_refresh(struct monitors *monitors)
 {
-	if (monitors->pid > 0)
+	if (monitors->job)
 		ask(monitors, clock_boot());
 }
 
@@ -302,7 +280,7 @@ ha_time monitor_deadline(const struct monitors *monitors)
 {
 	ha_time at = monitors->start_at;
 
-	if (monitors->pid > 0) {
+	if (monitors->job) {
 		at = ha_time_min(at, monitors->ask_at);
 		if (monitors->asked)
 			at = ha_time_min(at, monitors->answer_by);
@@ -312,7 +290,6 @@ ha_time monitor_deadline(const struct monitors *monitors)
 
 void monitor_dispatch(struct monitors *monitors, ha_time now)
 {
-	reap(monitors);
 	if (ha_time_reached(monitors->start_at, now)) {
 		int r = start(monitors, now);
 
@@ -320,7 +297,7 @@ void monitor_dispatch(struct monitors *monitors, ha_time now)
 			died(monitors, "the monitor process cannot be started", now);
 		return;
 	}
-	if (monitors->pid <= 0)
+	if (!monitors->job)
 		return;
 	if (monitors->asked && ha_time_reached(monitors->answer_by, now))
 		kill_hanging(monitors, now);
@@ -330,14 +307,37 @@ void monitor_dispatch(struct monitors *monitors, ha_time now)
 
 /* ---- life ---- */
 
+/* Returns the number of the job. */
+static int run(struct monitors *m)
+{
+	_cleanup_close_ int text = -1, theirs = -1;
+	char hash[24], *argv[] = {(char[]){"monitor"}, hash, NULL};
+	struct proc_program program = {.name = "monitor",
+				       .argv = argv,
+				       .env = environ,
+				       .outlives_us = true}; /* to stop a watchdog in good order */
+	int fds[2];
+
+	(void)snprintf(hash, sizeof hash, "%" PRIx64, m->config.config->objects_hash);
+	program.input = text =
+		file_in_memory("holdfast-config", m->config.text, strlen(m->config.text));
+	if (text < 0)
+		return text;
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
+		return -errno;
+	m->socket = fds[0];
+	program.output = theirs = fds[1];
+	return proc_job_run(m->config.jobs, &program, on_end, m);
+}
+
 static int start(struct monitors *m, ha_time now)
 {
-	int r = monitor_worker_start(m->config.config, &m->socket);
+	int r = run(m);
 
-	if (r < 0)
-		return r;
-	m->pid = r;
-	r = sd_event_add_io(m->config.event, &m->source, m->socket, EPOLLIN, on_socket, m);
+	if (r >= 0) {
+		m->job = (uint32_t)r;
+		r = sd_event_add_io(m->config.event, &m->source, m->socket, EPOLLIN, on_socket, m);
+	}
 	if (r >= 0)
 		r = sd_event_source_set_priority(m->source, m->config.priority);
 	if (r < 0) {
@@ -363,7 +363,6 @@ static bool is_needed(const struct config *config)
 int monitor_new(const struct monitors_config *config, struct monitors **ret)
 {
 	struct monitors *m = calloc(1, sizeof *m);
-	int r;
 
 	if (!m)
 		return -ENOMEM;
@@ -377,11 +376,9 @@ int monitor_new(const struct monitors_config *config, struct monitors **ret)
 		free(m);
 		return -ENOMEM;
 	}
-	r = is_needed(config->config) ? start(m, clock_boot()) : 0;
-	if (r < 0) {
-		(void)monitor_free(m);
-		return r;
-	}
+	/* If it fails, the loop tries again and says so: that is no reason for an agent to end. */
+	if (is_needed(config->config) && start(m, clock_boot()) < 0)
+		m->start_at = HA_TIME_ZERO;
 	*ret = m;
 	return 0;
 }
@@ -419,7 +416,7 @@ static const struct ordered *find_ordered(const struct monitors *m, const struct
 	return k < 0 ? NULL : &m->ordered[own ? monitor_of_resource(old, (uint16_t)k) : k];
 }
 
-int monitor_reconfigure(struct monitors *monitors, const struct config *config)
+int monitor_reconfigure(struct monitors *monitors, const struct config *config, const char *text)
 {
 	struct ordered *ordered = calloc(monitor_count(config) + 1U, sizeof *ordered);
 	ha_time now = clock_boot();
@@ -439,14 +436,10 @@ int monitor_reconfigure(struct monitors *monitors, const struct config *config)
 	monitors->ordered = ordered;
 	monitors->n = monitor_count(config);
 	monitors->config.config = config;
+	monitors->config.text = text;
 	begin_anew(monitors);
 	monitors->start_at = HA_TIME_NEVER;
 	if (is_needed(config) && start(monitors, now) < 0)
 		died(monitors, "the monitor process cannot be started", now);
 	return 0;
-}
-
-pid_t monitor_pid(const struct monitors *monitors)
-{
-	return monitors->pid;
 }

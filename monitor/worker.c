@@ -5,16 +5,17 @@
 #include "include/proc.h"
 #include "monitor/report.h"
 #include "util/clock.h"
+#include "util/file.h"
 #include "util/parse.h"
 
-#include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 #define TIMER_ACCURACY_US USEC_PER_MSEC
 #define ORDER_PRIORITY	  (-10)
@@ -232,31 +233,46 @@ static int init(struct worker *w)
 	return r < 0 ? r : 0;
 }
 
-static _Noreturn void become_worker(int socket, void *userdata)
+int monitor_work(const struct config *config)
 {
 	static struct worker worker;
 	sigset_t set;
 	int r;
 
-	log_set_name("holdfast-monitor");
+	proc_set_deaf(true);
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
 	(void)sigprocmask(SIG_SETMASK, &set, NULL);
-	worker.config = userdata;
-	worker.socket = socket;
-	r = init(&worker);
+	worker.config = config;
+	/* Children keep the standard descriptors, and the agent would not see the socket end. */
+	worker.socket = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0);
+	r = worker.socket < 0 || dup2(STDERR_FILENO, STDOUT_FILENO) < 0 ? -errno : init(&worker);
 	if (r >= 0)
 		r = sd_event_loop(worker.event);
 	log_err("the monitor process cannot continue: %s", strerror(-r));
-	_exit(1);
+	return EXIT_FAILURE;
 }
 
-pid_t monitor_worker_start(const struct config *config, int *ret_fd)
+/* argv[1]: the agent's objects_hash. With another one, numbers would mean other monitors here. */
+int monitor_main(int argc, char **argv)
 {
-	return proc_fork(&(struct proc_child){.name = "holdfast-monitor",
-					      .run = become_worker,
-					      .userdata = (void *)(uintptr_t)config,
-					      .plain = true,
-					      .deaf = true},
-			 ret_fd);
+	struct config_report *report = calloc(1, sizeof *report);
+	struct config *config = NULL;
+	char *text = NULL;
+	struct stat st;
+	size_t n;
+	int r = fstat(STDIN_FILENO, &st) < 0 ? -errno : 0;
+
+	log_set_name("holdfast-monitor");
+	if (r >= 0)
+		r = report ? file_read_all(STDIN_FILENO, (size_t)st.st_size, &text, &n) : -ENOMEM;
+	if (r >= 0)
+		r = config_load_text("the configuration", text, &config, report);
+	free(report);
+	free(text);
+	if (r >= 0 && argc == 2 && strtoull(argv[1], NULL, 16) == config->objects_hash)
+		return monitor_work(config);
+	log_err("the monitor process cannot read the configuration: %s",
+		r < 0 ? strerror(-r) : "holdfastd finds other monitors in it");
+	return EXIT_FAILURE;
 }

@@ -17,7 +17,7 @@
 #include <sys/queue.h>
 #include <systemd/sd-event.h>
 
-/* ---- messages: both sides are the same program, so they are plain structs ---- */
+/* ---- messages: both sides are of one build (agent/work.h), so they are plain structs ---- */
 
 /* What one monitor is to do. */
 struct monitor_order {
@@ -60,9 +60,6 @@ struct monitor_report {
 		uint32_t turn;
 	};
 };
-
-/* Starts the process, as proc_fork(). */
-_must_check_ pid_t monitor_worker_start(const struct config *config, int *ret_fd);
 
 /* ---- the process ---- */
 

@@ -32,15 +32,21 @@ static void close_others(int keep[KEPT])
 	(void)close_range(from, ~0U, 0);
 }
 
-static _Noreturn void become(const struct proc_child *child, pid_t parent, int fd)
+void proc_set_deaf(bool deaf)
 {
 	static const int for_parent[] = {SIGINT, SIGTERM, SIGHUP, SIGPIPE};
+
+	for (size_t i = 0; i < sizeof for_parent / sizeof *for_parent; i++)
+		(void)signal(for_parent[i], deaf ? SIG_IGN : SIG_DFL);
+}
+
+static _Noreturn void become(const struct proc_child *child, pid_t parent, int fd)
+{
 	sigset_t none;
 
 	if (child->plain)
 		proc_reset();
-	for (size_t i = 0; i < sizeof for_parent / sizeof *for_parent; i++)
-		(void)signal(for_parent[i], child->deaf ? SIG_IGN : SIG_DFL);
+	proc_set_deaf(child->deaf);
 	(void)sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 	if (child->name)

@@ -48,6 +48,7 @@ struct helper {
 	int socket, signals;
 	int cgroups; /* below 0: there are none */
 	int emptied; /* epoll: something has happened to a cgroup that is waited for */
+	int (*work)(int argc, char **argv); /* of a resident program; NULL: jobs are programs */
 	struct process *processes;
 	uint8_t order[PROC_ORDER_MAX];
 };
@@ -123,7 +124,7 @@ static _Noreturn void become(const struct proc_program *program, pid_t parent, i
 
 	(void)snprintf(identifier, sizeof identifier, "holdfast-%s", program->name);
 	/* Connects to the journal, which may be slow: that is why it is done here. */
-	journal = sd_journal_stream_fd(identifier, LOG_INFO, 1);
+	journal = program->here ? -1 : sd_journal_stream_fd(identifier, LOG_INFO, 1);
 	if (journal < 0)
 		journal = STDERR_FILENO;
 	program_become(program, parent,
@@ -278,7 +279,7 @@ static void order_run(struct helper *h, const struct proc_order *order, char *at
 				       .argv = argv.items,
 				       .env = env.items,
 				       .secrets = secrets.items,
-				       .here = order->here,
+				       .here = h->work,
 				       .whole = order->whole,
 				       .says = order->says,
 				       .ends_with_us = order->ends_with_agent};
@@ -485,17 +486,17 @@ static _Noreturn void run(struct helper *h)
 	}
 }
 
-static _Noreturn void serve(int socket, void *userdata)
+static _Noreturn void serve(int socket, int cgroups, int (*work)(int argc, char **argv))
 {
 	static struct helper helper;
-	const int *cgroups = userdata;
 	sigset_t set;
 
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
 	(void)sigprocmask(SIG_SETMASK, &set, NULL);
 	helper.socket = socket;
-	helper.cgroups = *cgroups;
+	helper.cgroups = cgroups;
+	helper.work = work;
 	helper.signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 	helper.emptied = epoll_create1(EPOLL_CLOEXEC);
 	if (helper.signals < 0 || helper.emptied < 0)
@@ -503,10 +504,20 @@ static _Noreturn void serve(int socket, void *userdata)
 	run(&helper);
 }
 
+void proc_serve(int (*work)(int argc, char **argv))
+{
+	serve(STDIN_FILENO, -EOPNOTSUPP, work);
+}
+
+static _Noreturn void serve_programs(int socket, void *cgroups)
+{
+	serve(socket, *(const int *)cgroups, NULL);
+}
+
 pid_t proc_helper_start(int cgroups, int *ret_fd)
 {
 	const struct proc_child child = {.name = "holdfast-exec",
-					 .run = serve,
+					 .run = serve_programs,
 					 .userdata = &cgroups,
 					 .keep = {cgroups < 0 ? 0 : cgroups},
 					 .deaf = true};

@@ -24,8 +24,7 @@
  */
 struct proc_order {
 	uint32_t job;
-	int32_t signal;			    /* 0: it is a program */
-	int (*here)(int argc, char **argv); /* the helper is a copy of who sends it */
+	int32_t signal; /* 0: it is a program */
 	uint16_t n_argv, n_env, n_secrets;
 	bool has_input, has_output;
 	bool ends_with_agent, whole, says;
@@ -40,5 +39,10 @@ struct proc_report {
 
 /* As proc_fork(). `cgroups`: of cgroup_home(); below 0: there are none. */
 _must_check_ pid_t proc_helper_start(int cgroups, int *ret_fd);
+
+/* The file of a resident program, which stays this one whatever gets its name later. -errno. */
+_must_check_ int proc_resident_open(const struct proc_resident *resident);
+/* As proc_fork(). `file`: of proc_resident_open(). */
+_must_check_ pid_t proc_resident_start(const struct proc_resident *resident, int file, int *ret_fd);
 
 #endif

@@ -48,8 +48,10 @@ struct job {
 struct proc_jobs {
 	sd_event *event;
 	int64_t priority;
-	pid_t helper; /* 0: none */
-	int cgroups;  /* -errno: there are none */
+	struct proc_resident resident; /* without arguments: the helper is a copy of this process */
+	int file;		       /* of the resident program; -errno: there is none */
+	pid_t helper;		       /* 0: none; it may have ended, if there is no socket */
+	int cgroups;		       /* -errno: there are none */
 	int socket;
 	sd_event_source *source, *timer;
 	struct job *list;
@@ -119,7 +121,6 @@ static bool put_strings(struct proc_jobs *jobs, size_t *at, char *const *strings
 static int send_program(struct proc_jobs *jobs, uint32_t job, const struct proc_program *program)
 {
 	struct proc_order order = {.job = job,
-				   .here = program->here,
 				   .has_input = program->input > 0,
 				   .has_output = program->output > 0,
 				   .ends_with_agent = program->ends_with_us,
@@ -268,21 +269,23 @@ static void stop_helper(struct proc_jobs *jobs)
 	if (jobs->socket >= 0)
 		(void)close(jobs->socket);
 	jobs->socket = -1;
-	if (jobs->helper > 0)
-		(void)waitpid(jobs->helper, NULL, WNOHANG); /* else init reaps it after us */
-	jobs->helper = 0;
+	if (jobs->helper > 0 && waitpid(jobs->helper, NULL, WNOHANG) != 0)
+		jobs->helper = 0; /* else the next start reaps it, or init after us */
 }
 
 /* What it ran may be running still: that is not success, and a stop follows. */
 static void helper_died(struct proc_jobs *jobs)
 {
-	const struct proc_report lost = {
-		.end = {.text = "the process that starts programs has ended"}};
+	const char *resident = jobs->resident.argv[0];
+	struct proc_report lost = {0};
 	int r;
 
-	log_err("the process that starts programs has ended unexpectedly. Starting it again");
+	(void)snprintf(lost.end.text, sizeof lost.end.text, "%s has ended",
+		       resident ? resident : "the process that starts programs");
+	log_err("%s unexpectedly. Starting it again", lost.end.text);
 	stop_helper(jobs);
-	r = start_helper(jobs);
+	/* A program may end at once, again and again: the next job starts it. */
+	r = resident ? 0 : start_helper(jobs);
 	if (r < 0)
 		log_err("cannot start the process that starts programs: %s", strerror(-r));
 	/* Answers may bring new jobs, which stand in front. */
@@ -319,8 +322,11 @@ static int on_report(sd_event_source *source, int fd, uint32_t events, void *use
 
 static int start_helper(struct proc_jobs *jobs)
 {
-	int r = proc_helper_start(jobs->cgroups, &jobs->socket);
+	int r;
 
+	stop_helper(jobs);
+	r = jobs->resident.argv[0] ? proc_resident_start(&jobs->resident, jobs->file, &jobs->socket)
+				   : proc_helper_start(jobs->cgroups, &jobs->socket);
 	if (r < 0)
 		return r;
 	jobs->helper = r;
@@ -330,8 +336,8 @@ static int start_helper(struct proc_jobs *jobs)
 	return r < 0 ? r : 0;
 }
 
-int proc_jobs_new(sd_event *event, int64_t priority, const char *run_directory,
-		  struct proc_jobs **ret)
+static int jobs_new(sd_event *event, int64_t priority, const char *run_directory,
+		    const struct proc_resident *resident, struct proc_jobs **ret)
 {
 	struct proc_jobs *jobs = calloc(1, sizeof *jobs);
 	int r;
@@ -341,6 +347,9 @@ int proc_jobs_new(sd_event *event, int64_t priority, const char *run_directory,
 	jobs->event = event;
 	jobs->priority = priority;
 	jobs->socket = -1;
+	if (resident)
+		jobs->resident = *resident;
+	jobs->file = resident ? proc_resident_open(resident) : -ENOENT;
 	jobs->cgroups = run_directory ? cgroup_home(run_directory) : -EOPNOTSUPP;
 	r = start_helper(jobs);
 	if (r >= 0)
@@ -356,6 +365,18 @@ int proc_jobs_new(sd_event *event, int64_t priority, const char *run_directory,
 	return 0;
 }
 
+int proc_jobs_new(sd_event *event, int64_t priority, const char *run_directory,
+		  struct proc_jobs **ret)
+{
+	return jobs_new(event, priority, run_directory, NULL, ret);
+}
+
+int proc_jobs_new_resident(sd_event *event, int64_t priority, const struct proc_resident *resident,
+			   struct proc_jobs **ret)
+{
+	return jobs_new(event, priority, NULL, resident, ret);
+}
+
 struct proc_jobs *proc_jobs_free(struct proc_jobs *jobs)
 {
 	if (!jobs)
@@ -367,6 +388,7 @@ struct proc_jobs *proc_jobs_free(struct proc_jobs *jobs)
 		free(job);
 	}
 	stop_helper(jobs);
+	cleanup_closep(&jobs->file);
 	cgroup_home_close(jobs->cgroups);
 	sd_event_source_disable_unref(jobs->timer);
 	free(jobs);
@@ -392,7 +414,7 @@ static int add_job(struct proc_jobs *jobs, const struct proc_program *program,
 	if (jobs->n >= JOBS_MAX)
 		return -EAGAIN;
 	if (jobs->socket < 0) {
-		r = start_helper(jobs); /* it could not be started again when it died */
+		r = start_helper(jobs); /* it was not started again when it died */
 		if (r < 0)
 			return r;
 	}

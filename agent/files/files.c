@@ -4,12 +4,13 @@
 #include "agent/host.h"
 #include "util/clock.h"
 #include "util/file.h"
+#include "util/parse.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
-#include <sys/socket.h>
 
 #define JOBS_MAX   8 /* of one lane */
 #define ANSWER_MAX (1024 * 1024 + 4096)
@@ -110,11 +111,8 @@ static int start_process(struct lane *lane)
 	char *argv[FILES_ARGS_MAX + 2] = {(char[]){"files"}};
 	struct files *files = lane->files;
 	const struct waiting *first = &lane->job[0];
-	struct proc_program program = {.name = "files",
-				       .argv = argv,
-				       .here = files_main,
-				       .input = first->memory,
-				       .limit_us = first->limit_us};
+	struct proc_program program = {
+		.name = "files", .argv = argv, .input = first->memory, .limit_us = first->limit_us};
 	_cleanup_close_ int theirs = -1;
 	int r = 0;
 
@@ -123,18 +121,42 @@ static int start_process(struct lane *lane)
 	close_line(lane);
 	if (lane == &files->lane[FILES_DISK]) {
 		r = open_line(lane, &theirs);
-		program.here = files_stay;
+		argv[0] = "files-stay";
 		program.output = theirs;
 		program.limit_us += FILES_STAY_US;
 		lane->until = ha_time_add(clock_boot(), FILES_STAY_US);
 	}
 	if (r >= 0)
-		r = proc_job_run(files->host->jobs, &program, job_done, files);
+		r = proc_job_run(files->host->work, &program, job_done, files);
 	if (r < 0)
 		close_line(lane);
 	else
 		lane->running = (uint32_t)r;
 	return r;
+}
+
+int files_order(int line, int memory, char *const *args)
+{
+	char text[FILES_ORDER_MAX];
+	union files_control control = {.head = {.cmsg_level = SOL_SOCKET,
+						.cmsg_type = SCM_RIGHTS,
+						.cmsg_len = CMSG_LEN(sizeof memory)}};
+	struct iovec part = {text, 0};
+	const struct msghdr message = {.msg_iov = &part,
+				       .msg_iovlen = 1,
+				       .msg_control = control.bytes,
+				       .msg_controllen = sizeof control.bytes};
+
+	for (; *args; args++) {
+		size_t n = strlen(*args) + 1;
+
+		if (n > sizeof text - part.iov_len)
+			return -E2BIG;
+		memcpy(text + part.iov_len, *args, n);
+		part.iov_len += n;
+	}
+	memcpy(CMSG_DATA(&control.head), &memory, sizeof memory);
+	return sendmsg(line, &message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 ? -errno : 0;
 }
 
 /* Gives the first job to the process that did the one before, if still there, or to a new one. */
@@ -312,4 +334,66 @@ static void job_done(uint32_t job, const struct proc_end *end, void *userdata)
 		files->host->turn(files->host);
 		return;
 	}
+}
+
+/* ---- config.applied ---- */
+
+int files_parse_hash(const char *text, uint64_t *ret)
+{
+	uint64_t hash = 0;
+
+	if (strlen(text) != 16 || text[strspn(text, "0123456789abcdef")] != '\0')
+		return -EINVAL;
+	for (; *text; text++)
+		hash = hash << 4 | (uint64_t)(*text <= '9' ? *text - '0' : *text - 'a' + 10);
+	*ret = hash;
+	return 0;
+}
+
+/* The word behind `key` on the next line. */
+static int take_line(const char **text, const char *key, char *ret, size_t size)
+{
+	size_t n = strcspn(*text, "\n"), k = strlen(key);
+
+	if ((*text)[n] != '\n' || n <= k || strncmp(*text, key, k) != 0 || (*text)[k] != ' ' ||
+	    n - k - 1 >= size)
+		return -EBADMSG;
+	memcpy(ret, *text + k + 1, n - k - 1);
+	ret[n - k - 1] = '\0';
+	*text += n + 1;
+	return 0;
+}
+
+int files_parse_applied(const char *text, struct config_applied *ret)
+{
+	char generation[24], hash[24], wall[24];
+	struct config_applied applied;
+
+	if (take_line(&text, "generation", generation, sizeof generation) < 0 ||
+	    take_line(&text, "hash", hash, sizeof hash) < 0 ||
+	    take_line(&text, "wall_us", wall, sizeof wall) < 0 || *text ||
+	    parse_u64(generation, 0, EPOCH_MAX, &applied.generation) < 0 ||
+	    files_parse_hash(hash, &applied.hash) < 0 ||
+	    parse_u64(wall, 0, UINT64_MAX, &applied.wall_us) < 0)
+		return -EBADMSG;
+	*ret = applied;
+	return 0;
+}
+
+int files_read_applied(const char *directory, struct config_applied *ret)
+{
+	char path[PATH_MAX], text[256];
+	_cleanup_close_ int fd = -1;
+	ssize_t n;
+
+	if (snprintf(path, sizeof path, "%s/" CONFIG_APPLIED, directory) >= PATH_MAX)
+		return -ENAMETOOLONG;
+	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	n = read(fd, text, sizeof text - 1);
+	if (n < 0)
+		return -errno;
+	text[n] = '\0';
+	return files_parse_applied(text, ret);
 }

@@ -4,8 +4,8 @@
 
 /*
  * Work on the files of the configuration, which the agent's loop must not wait for: each job is a
- * process of its own, "holdfast-files", with a time limit. What a job reads and what it answers is
- * in memory that both share (a memfd, its standard input). It does one of these:
+ * process of holdfast-work, "holdfast-files", with a time limit. What a job reads and what it
+ * answers is in memory that both share (a memfd, its standard input). It does one of these:
  *
  *   keep DIRECTORY DECIDERS     text -> DIRECTORY/config.pending; answers what it found, also of
  *                               those of enum config_decider, which are asked (rule C8)
@@ -26,6 +26,9 @@
  */
 
 #include "include/config.h"
+
+#include <limits.h>
+#include <sys/socket.h>
 
 #define CONFIG_PENDING	    "config.pending"
 #define CONFIG_APPLIED	    "config.applied"
@@ -65,6 +68,13 @@ int files_main(int argc, char **argv);
 
 #define FILES_STAY_US (2 * USEC_PER_SEC)
 #define FILES_GONE    65 /* exit code of one that has got no other job */
+
+/* A further job: its arguments, each with its NUL, and the descriptor of its memory. */
+#define FILES_ORDER_MAX (FILES_ARGS_MAX * PATH_MAX)
+union files_control {
+	struct cmsghdr head;
+	char bytes[CMSG_SPACE(sizeof(int))];
+};
 
 /* Runs files_main(), tells its exit code through standard output, a SOCK_SEQPACKET, and does the
  * further jobs that it is given there. */

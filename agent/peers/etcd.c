@@ -16,7 +16,6 @@
 
 #define PAUSE_FIRST_US (200 * USEC_PER_MSEC)
 #define PAUSE_MAX_US   (5 * USEC_PER_SEC)
-#define ROUNDS	       5 /* while a lease lasts, as in core/site.c */
 
 struct etcd_link {
 	struct host *host;
@@ -130,73 +129,17 @@ const struct etcd_reply *etcd_link_reply(const struct etcd_link *l)
 
 /* ---- settings ---- */
 
-static void copy(char *to, size_t size, const char *from)
-{
-	(void)snprintf(to, size, "%s", from ? from : "");
-}
-
-/* `sites`: NULL: nothing is to be written. */
-static int send_settings(int fd, const struct config *config, uint64_t writer,
-			 const struct site_process *sites)
-{
-	const struct own_site_config *site = &config->site;
-	const struct site_config *other = config_partner(config);
-	struct etcd_settings s = {.kind = ETCD_SETTINGS,
-				  .timeout_us = site->lease_us / ROUNDS,
-				  .writer = writer,
-				  .fails_over = !site->failover_manual,
-				  .hold_s = site->failover_hold_us / USEC_PER_SEC,
-				  .limit = site->failover_limit};
-	ssize_t n;
-
-	for (size_t i = 0; i < ETCD_MEMBERS_MAX && site->etcd[i]; i++)
-		copy(s.url[i], ETCD_URL_SIZE, site->etcd[i]);
-	copy(s.ca, sizeof s.ca, site->etcd_ca);
-	copy(s.certificate, sizeof s.certificate, site->etcd_certificate);
-	copy(s.key, sizeof s.key, site->etcd_key);
-	copy(s.user, sizeof s.user, site->etcd_user);
-	copy(s.password_file, sizeof s.password_file, site->etcd_password_file);
-	copy(s.pair, sizeof s.pair, other->uuid);
-	copy(s.site[0], sizeof s.site[0], config->managed.uuid);
-	copy(s.site[1], sizeof s.site[1], other->cluster_uuid);
-	if (sites)
-		sites_record_secret(sites, other, s.secret);
-	else
-		memset(s.secret, 1, sizeof s.secret); /* any will do to ask whether etcd answers */
-	n = send(fd, &s, sizeof s, MSG_DONTWAIT | MSG_NOSIGNAL);
-	explicit_bzero(&s, sizeof s);
-	return n < 0 ? -errno : 0;
-}
-
 static int send_own(const struct etcd_link *l)
 {
-	return send_settings(l->process.fd, l->host->config, l->writer, l->sites);
+	struct etcd_settings settings = {.writer = l->writer};
+
+	sites_record_secret(l->sites, config_partner(l->host->config), settings.secret);
+	return etcd_send_settings(l->process.fd, l->host->config, &settings);
 }
 
 static int on_opened(void *userdata)
 {
 	return send_own(userdata);
-}
-
-/* One round that writes nothing, by a process of its own: it ends when there is no more to do. */
-bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE])
-{
-	const struct etcd_round round = {.kind = ETCD_ROUND, .round = 1};
-	struct etcd_reply reply = {.result = -EPIPE, .text = "the process that asks it has failed"};
-	char program[PATH_MAX], *argv[] = {(char[]){ETCD_PROGRAM}, NULL};
-	int fds[2];
-
-	if (!config_partner(config) || program_find(ETCD_PROGRAM, program) < 0 ||
-	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
-		return true; /* nobody asks it either; that is said elsewhere */
-	if (send_settings(fds[0], config, 0, NULL) >= 0 &&
-	    send(fds[0], &round, sizeof round, MSG_NOSIGNAL) >= 0 &&
-	    shutdown(fds[0], SHUT_WR) >= 0 && program_complete(argv, fds[1], fds[1], -1) >= 0)
-		(void)!recv(fds[0], &reply, sizeof reply, MSG_DONTWAIT);
-	(void)close(fds[0]);
-	(void)close(fds[1]);
-	(void)snprintf(why, ETCD_TEXT_SIZE, "%.*s", ETCD_TEXT_SIZE - 1, reply.text);
-	return reply.result >= 0;
 }
 
 static void on_ended(void *userdata, uint64_t pause_us, const char *why)

@@ -19,8 +19,9 @@ void etcd_link_reload(struct etcd_link *link);
 ha_time etcd_link_deadline(const struct etcd_link *link);
 void etcd_link_dispatch(struct etcd_link *link, ha_time now);
 
-/* Asks etcd once with the settings of any configuration, and waits for that. False: `why` not. */
-bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE]);
+/* `settings` has `writer` and `secret`; the rest is filled in, and all is wiped afterwards. */
+_must_check_ int etcd_send_settings(int fd, const struct config *config,
+				    struct etcd_settings *settings);
 
 /* CORE_ACTION_SITE. */
 void etcd_link_round(struct etcd_link *link, const struct core_action *action);

@@ -108,11 +108,11 @@ static void bench(void **state)
 		monitor_order(w->monitors, i, true, false);
 	run_world(w, (INTERVAL_S + 2) * USEC_PER_SEC); /* the first ones come close together */
 	n = checks_of(w);
-	add_spent(monitor_pid(w->monitors), &before);
+	add_spent(await_worker(w), &before);
 	begin = clock_boot();
 	run_world(w, us);
 	us = ha_time_since(clock_boot(), begin);
-	add_spent(monitor_pid(w->monitors), &spent);
+	add_spent(await_worker(w), &spent);
 	n = checks_of(w) - n;
 	share = 100 * (spent.ours - before.ours) * USEC_PER_SEC / (double)us;
 	print_message(

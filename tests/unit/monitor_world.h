@@ -8,12 +8,14 @@
 #include "tests/unit/test.h"
 #include "util/clock.h"
 
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #define PATIENCE_US  (60 * USEC_PER_SEC) /* for what must happen: a loaded machine may be slow */
@@ -29,6 +31,7 @@ struct said {
 struct monitor_world {
 	struct config *config;
 	sd_event *event;
+	struct proc_jobs *jobs;
 	struct monitors *monitors;
 	struct said said[VERDICTS_LOG];
 	size_t n;
@@ -38,6 +41,36 @@ struct monitor_world {
 	char death[EVENT_TEXT_SIZE];
 	char directory[64];
 };
+
+/* ---- in the place of holdfast-work ---- */
+
+/* A configuration that was filled by hand has no text. So the text is "0" or "1": which of these it
+ * is. They must be filled when the jobs are made, for those are copies of this process. */
+static const struct config *world_configs[2];
+static volatile pid_t *world_worker; /* the newest one, in shared memory */
+
+static inline int world_work(int, char **)
+{
+	char which;
+
+	*world_worker = getpid();
+	return read(STDIN_FILENO, &which, 1) == 1 ? monitor_work(world_configs[which == '1']) : 1;
+}
+
+static inline struct proc_jobs *world_jobs(sd_event *event, const struct config *config)
+{
+	const struct proc_resident resident = {.argv = {"test-work"}, .work = world_work};
+	struct proc_jobs *jobs = NULL;
+
+	world_configs[0] = config;
+	world_worker = mmap(NULL, sizeof *world_worker, PROT_READ | PROT_WRITE,
+			    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	assert_true(world_worker != MAP_FAILED);
+	assert_int_equal(proc_jobs_new_resident(event, 0, &resident, &jobs), 0);
+	return jobs;
+}
+
+/* ---- the world ---- */
 
 static inline void world_verdict(uint16_t monitor, uint8_t status, const char *text, void *userdata)
 {
@@ -89,6 +122,7 @@ static inline int monitor_world_teardown(void **state)
 	if (!w)
 		return 0;
 	(void)monitor_free(w->monitors);
+	(void)proc_jobs_free(w->jobs);
 	sd_event_unref(w->event);
 	(void)snprintf(command, sizeof command, "rm -rf %s", w->directory);
 	assert_int_equal(system(command), 0);
@@ -131,7 +165,9 @@ static inline struct monitor_config *add_script(struct monitor_world *w, const c
 static inline void start_monitors(struct monitor_world *w)
 {
 	const struct monitors_config config = {.event = w->event,
+					       .jobs = w->jobs = world_jobs(w->event, w->config),
 					       .config = w->config,
+					       .text = "0",
 					       .verdict = world_verdict,
 					       .settled = world_settled,
 					       .died = world_died,
@@ -163,6 +199,18 @@ static inline void run_world(struct monitor_world *w, uint64_t us)
 
 	while (ha_time_before(clock_boot(), until))
 		world_turn(w, 10000);
+}
+
+/* The monitor process, once there is one that lives. */
+static inline pid_t await_worker(struct monitor_world *w)
+{
+	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
+
+	while (*world_worker == 0 || kill(*world_worker, 0) < 0) {
+		assert_true(ha_time_before(clock_boot(), until));
+		world_turn(w, 10000);
+	}
+	return *world_worker;
 }
 
 /* The next verdict of this monitor that was not awaited yet. */

@@ -3,7 +3,6 @@
 #include "monitor_world.h"
 
 #include <signal.h>
-#include <sys/wait.h>
 
 TEST(retries_and_further_rounds, monitor_world_setup, monitor_world_teardown)
 {
@@ -107,11 +106,10 @@ TEST(timeouts_that_are_not_recovered_from, monitor_world_setup, monitor_world_te
 
 static void kill_worker(struct monitor_world *w)
 {
-	pid_t pid = monitor_pid(w->monitors);
+	pid_t pid = await_worker(w);
 	unsigned int deaths = w->deaths;
 	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
 
-	assert_true(pid > 0);
 	assert_int_equal(kill(pid, SIGKILL), 0);
 	while (w->deaths == deaths) {
 		assert_true(ha_time_before(clock_boot(), until));
@@ -132,13 +130,13 @@ TEST(process_is_started_again, monitor_world_setup, monitor_world_teardown)
 	monitor_order(w->monitors, 0, true, false);
 	monitor_order(w->monitors, 1, true, false);
 	(void)await_status(w, 0, MONITOR_ERROR);
-	first = monitor_pid(w->monitors);
+	first = await_worker(w);
 	kill_worker(w);
 	assert_true(strstr(w->death, "the monitor process") == w->death);
 	assert_true(w->again_us == 0);
 	write_file(w, "good", "");
 	(void)await_status(w, 0, MONITOR_NORMAL);
-	assert_true(monitor_pid(w->monitors) > 0 && monitor_pid(w->monitors) != first);
+	assert_true(await_worker(w) != first);
 	/* no first wait again, it was running; what did not run still does not */
 	w->read = 0;
 	(void)await_status(w, 1, MONITOR_ERROR);
@@ -155,13 +153,11 @@ TEST(process_that_dies_again_and_again, monitor_world_setup, monitor_world_teard
 	for (int i = 0; i < 3; i++) {
 		kill_worker(w);
 		assert_true(w->again_us == 0);
-		while (monitor_pid(w->monitors) == 0)
-			world_turn(w, 10000);
 	}
 	kill_worker(w);
 	assert_true(w->again_us >= 10 * USEC_PER_SEC); /* reported, not looped */
 	run_world(w, 500000);
-	assert_int_equal(monitor_pid(w->monitors), 0);
+	assert_int_equal(kill(*world_worker, 0), -1);
 	assert_int_equal(w->deaths, 4);
 	/* orders of that time are not lost, and time goes on */
 	monitor_order(w->monitors, 0, false, false);
@@ -180,11 +176,6 @@ TEST(another_configuration, monitor_world_setup, monitor_world_teardown)
 	assert_non_null(second);
 	add_script(w, "exit 0");
 	add_script(w, "exit 0");
-	run_all(w);
-	monitor_order(w->monitors, 0, false, false);
-	monitor_order(w->monitors, 1, true, true);
-	expect_error(w, 1, "test failure");
-	pid = monitor_pid(w->monitors);
 	/* in other places, and one of them new */
 	second->run_directory = first->run_directory;
 	second->monitors[0] = first->monitors[1];
@@ -192,19 +183,29 @@ TEST(another_configuration, monitor_world_setup, monitor_world_teardown)
 	second->monitors[2] = first->monitors[0];
 	(void)strcpy(second->monitors[2].name, "new");
 	second->n_monitors = 3;
-	assert_int_equal(monitor_reconfigure(w->monitors, second), 0);
+	world_configs[1] = second;
+	run_all(w);
+	monitor_order(w->monitors, 0, false, false);
+	monitor_order(w->monitors, 1, true, true);
+	expect_error(w, 1, "test failure");
+	pid = await_worker(w);
+	assert_int_equal(monitor_reconfigure(w->monitors, second, "1"), 0);
 	w->config = second;
 	free(first);
-	assert_true(monitor_pid(w->monitors) != pid);
 	w->read = w->n;
 	expect_error(w, 0, "test failure");
+	assert_true(await_worker(w) != pid);
 	monitor_order(w->monitors, 2, true, false);
 	expect_good(w, 2);
 	assert_true(stats_of(w, 1).checks == 0); /* that one is stopped */
 	assert_int_equal(w->deaths, 0);
 	second->n_monitors = 0;
-	assert_int_equal(monitor_reconfigure(w->monitors, second), 0);
-	assert_int_equal(monitor_pid(w->monitors), 0);
+	assert_int_equal(monitor_reconfigure(w->monitors, second, "1"), 0);
+	for (int i = 0; proc_jobs_running(w->jobs) > 0; i++) {
+		assert_true(i < 6000);
+		world_turn(w, 10000);
+	}
+	assert_int_equal(w->deaths, 0);
 }
 
 /* It ends with the agent, and with it what it was running. */
@@ -220,9 +221,9 @@ TEST(process_ends_with_the_agent, monitor_world_setup, monitor_world_teardown)
 		assert_true(i < 600);
 		run_world(w, 100000);
 	}
-	pid = monitor_pid(w->monitors);
+	pid = await_worker(w);
 	w->monitors = monitor_free(w->monitors);
-	for (int i = 0; waitpid(pid, NULL, WNOHANG) == 0; i++)
+	for (int i = 0; kill(pid, 0) == 0; i++)
 		assert_true(i < 6000 && usleep(10000) == 0);
 	(void)snprintf(command, sizeof command, "! kill -0 $(cat %s/pid) 2>/dev/null",
 		       w->directory);
@@ -243,7 +244,7 @@ TEST(process_is_small_and_plain, monitor_world_setup, monitor_world_teardown)
 		       "test $(cut -d' ' -f19 /proc/$p/stat) = 0 &&" /* nice */
 		       "test $(cut -d' ' -f41 /proc/$p/stat) = 0 &&" /* SCHED_OTHER */
 		       "test $(ls /proc/$p/fd | wc -l) -lt 12",
-		       (int)monitor_pid(w->monitors));
+		       (int)await_worker(w));
 	assert_int_equal(system(command), 0);
 }
 
@@ -253,7 +254,7 @@ TEST(no_monitors_no_process, monitor_world_setup, monitor_world_teardown)
 	struct monitor_stats stats;
 
 	start_monitors(w);
-	assert_int_equal(monitor_pid(w->monitors), 0);
+	assert_int_equal(proc_jobs_running(w->jobs), 0);
 	assert_true(monitor_deadline(w->monitors).us == UINT64_MAX);
 	monitor_order(w->monitors, 0, true, false);
 	monitor_stats(w->monitors, 0, &stats);

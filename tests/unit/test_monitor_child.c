@@ -19,14 +19,14 @@ int child_signal(pid_t pid, int number)
 	return 0;
 }
 
-static unsigned int count_children(const struct monitor_world *w)
+static unsigned int count_children(struct monitor_world *w)
 {
 	char command[256];
 	unsigned int n = 0;
 	FILE *pipe;
 
 	(void)snprintf(command, sizeof command, "cat /proc/%d/task/*/children | wc -w",
-		       (int)monitor_pid(w->monitors));
+		       (int)await_worker(w));
 	pipe = popen(command, "re");
 	assert_non_null(pipe);
 	assert_int_equal(fscanf(pipe, "%u", &n), 1);

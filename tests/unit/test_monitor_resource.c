@@ -175,7 +175,7 @@ TEST(nobody_can_ask, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = toy_world(state);
 	struct rlimit before, few;
-	pid_t pid = monitor_pid(w->monitors);
+	pid_t pid = await_worker(w);
 
 	monitor_order(w->monitors, CHECK, true, false);
 	expect_good(w, CHECK);

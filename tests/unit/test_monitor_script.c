@@ -103,7 +103,7 @@ TEST(script_that_floods, monitor_world_setup, monitor_world_teardown)
 	expect_good(w, 1);
 	stats = stats_of(w, 2);
 	assert_true(stats.checks >= 5 && stats.failures == 0);
-	assert_true(monitor_pid(w->monitors) > 0 && w->deaths == 0);
+	assert_true(w->deaths == 0);
 }
 
 /* What it leaves behind does not live on, and does not hold up the check. */

@@ -293,14 +293,35 @@ static int in_place(int argc, char **argv)
 	return n == 4 && strcmp(line, "text") == 0 && argc == 3 && !argv[3] && !ours ? 7 : 1;
 }
 
-TEST(here, setup, teardown)
+static void use_resident(struct fixture *f, const struct proc_resident *resident)
+{
+	(void)proc_jobs_free(f->jobs);
+	assert_int_equal(proc_jobs_new_resident(f->event, 0, resident, &f->jobs), 0);
+}
+
+TEST(resident_that_is_missing, setup, teardown)
+{
+	struct fixture *f = *state;
+	const struct proc_program job = {.name = "x", .argv = (char *[]){"x", NULL}};
+
+	use_resident(f, &(struct proc_resident){.argv = {"no-such"}});
+	for (unsigned int i = 1; i <= 2; i++) {
+		assert_true(start(f, &job) > 0);
+		wait_answers(f, i);
+		assert_int_equal(f->end.how, PROC_NOT_RUN);
+		assert_string_equal(f->end.text, "cannot run no-such: No such file or directory");
+	}
+}
+
+TEST(resident, setup, teardown)
 {
 	struct fixture *f = *state;
 	char *argv[] = {(char[]){"x"}, (char[]){"one"}, (char[]){"two"}, NULL};
-	struct proc_program program = {.name = "x", .argv = argv, .here = in_place};
+	struct proc_program program = {.name = "x", .argv = argv};
 	int in[2];
 
 	assert_int_equal(setenv("HF_TEST_OURS", "1", 1), 0);
+	use_resident(f, &(struct proc_resident){.argv = {"x"}, .work = in_place});
 	assert_int_equal(pipe2(in, O_CLOEXEC), 0);
 	assert_int_equal(write(in[1], "text", 4), 4);
 	program.input = in[0];

@@ -81,6 +81,8 @@ static int setup(void **state)
 	monitor(f)->command = program(f, "echo broken; exit 1");
 	world_begin(&f->w, &f->config);
 	f->stages.host = &f->w.host;
+	f->w.host.work = world_jobs(f->w.host.event, &f->config);
+	f->w.host.text = "0";
 	assert_int_equal(stage_new(&f->w.host, &f->monitors), 0);
 	make_core(&f->w.host);
 	*state = f;
@@ -93,6 +95,7 @@ static int teardown(void **state)
 	char command[128];
 
 	(void)monitor_free(f->monitors);
+	(void)proc_jobs_free(f->w.host.work);
 	world_end(&f->w);
 	free_program(monitor(f)->command);
 	free_program(monitor(f)->before_restart);

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* holdfast-work: started once by holdfastd, it forks for each job of the table below. */
+#include "agent/files/files.h"
+#include "agent/work.h"
+#include "include/monitor.h"
+#include "util/log.h"
+
+#include <link.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sysexits.h>
+
+static const struct {
+	const char *word;
+	int (*run)(int argc, char **argv);
+} jobs[] = {{"monitor", monitor_main}, {"files", files_main}, {"files-stay", files_stay}};
+
+static int work(int argc, char **argv)
+{
+	for (size_t i = 0; i < sizeof jobs / sizeof *jobs; i++)
+		if (strcmp(argv[0], jobs[i].word) == 0)
+			return jobs[i].run(argc, argv);
+	return EX_USAGE;
+}
+
+/* A monitor must be able to say that the disk with this program is gone, so none of the program may
+ * have to be read then. The agent keeps the libraries in memory (agent/machine/realtime.c). */
+static int lock_program(struct dl_phdr_info *program, size_t, void *)
+{
+	for (const ElfW(Phdr) *part = program->dlpi_phdr;
+	     part < program->dlpi_phdr + program->dlpi_phnum; part++)
+		if (part->p_type == PT_LOAD) /* where that is not allowed, the agent warns */
+			(void)mlock((void *)(program->dlpi_addr + part->p_vaddr), part->p_filesz);
+	return 1; /* the others are libraries */
+}
+
+int main(int argc, char **argv)
+{
+	log_set_name(WORK_PROGRAM);
+	if (argc < 2 || strcmp(argv[1], work_form) != 0) {
+		log_err(WORK_PROGRAM " works only for the holdfastd of its own version. After an "
+				     "upgrade: holdfastd --hand-over");
+		return EX_USAGE;
+	}
+	if (argc > 2)
+		log_set_level(LOG_LEVEL_DEBUG);
+	(void)prctl(PR_SET_NAME, WORK_PROGRAM); /* else it is named by a descriptor */
+	(void)dl_iterate_phdr(lock_program, NULL);
+	proc_serve(work);
+}

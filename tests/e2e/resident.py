@@ -1,0 +1,116 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""holdfast-work, which checks the monitors: it is missing, replaced by an upgrade, killed, or its disk is gone."""
+import fcntl
+import os
+import shutil
+import signal
+import struct
+
+from groups import Services, group, script
+from lib import BIN, sh
+from scenarios import check
+
+SHUTDOWN, AT_ONCE = 0x8004587d, 2  # of ext4: every later read fails
+
+
+def cluster(tag):
+    def monitors(c):
+        return [script('own', [f'{c.dir}/svc', 'sapp', 'look'], 'target = "sapp"; restarts = 0; failovers = "nodes";'),
+                script('probe', [f'{c.dir}/svc', 'node', 'look'], 'nodes = [ "n1" ]; recovery = "none";')]
+    return Services(lambda c: [group('app', [c.service('sapp')])], monitors=monitors, tag=tag)
+
+
+def orders(c):
+    return [told for told in c.told('sapp') if told[1] != 'look']
+
+
+def begin(c, *programs):
+    """n1 runs copies of these programs, in the folder bin."""
+    os.makedirs(f'{c.dir}/bin', exist_ok=True)
+    for name in ('holdfastd', 'holdfast-channel', 'holdfast-manager', *programs):
+        shutil.copy(f'{BIN}/{name}', f'{c.dir}/bin')
+    c.programs['n1'] = f'{c.dir}/bin'
+    c.up().ready('app')
+    c.cli('n2', 'group', 'move', 'app', 'n1', '--wait', check=False)
+    c.wait_group('n2', 'app', current=['n1'])
+    return orders(c)
+
+
+def kill(c, name):
+    def named(pid):
+        try:
+            with open(f'/proc/{pid}/comm', encoding='utf-8') as f:
+                return f.read().strip() == name[:15]
+        except OSError:  # a check that has ended
+            return False
+    deaths = len(c.events('n1', 'monitors-died'))
+    os.kill(next(filter(named, c.tree('n1'))), signal.SIGKILL)  # parents stand before their children
+    c.wait(f'the end of {name} to be told', lambda: len(c.events('n1', 'monitors-died')) > deaths)
+
+
+def still_checks(c):
+    c.order('node', 'look')
+    c.wait_monitor('n1', 'probe', 'Error', 'n1')
+    c.repair('node', 'look')
+    c.wait_monitor('n1', 'probe', 'Normal', 'n1')
+
+
+def work_missing(tag):
+    """That is said, nothing moves, and the program is found once it is there."""
+    with cluster(tag) as c:
+        told = begin(c)
+        c.wait('it to be said', lambda: any('cannot run holdfast-work: No such file' in str(e) for e in c.events('n1', 'monitors-died')))
+        refused = c.run_in('n1', f'{c.dir}/bin/holdfastd', '--hand-over', '--config', f'{c.dir}/n1/conf', check=False)
+        check(refused.returncode == 75 and 'holdfast-work is missing' in refused.stderr, f'{refused}')
+        shutil.copy(f'{BIN}/holdfast-work', f'{c.dir}/new')
+        os.rename(f'{c.dir}/new', f'{c.dir}/bin/holdfast-work')
+        c.wait('the next try', lambda: (c.monitor('n1', 'probe')['statistics'] or {}).get('checks'), limit=60)
+        still_checks(c)
+        check(orders(c) == told, f'the service was touched: {orders(c)}')
+        return 'said, and found later'
+
+
+def work_replaced(tag):
+    """The agent goes on with the program that it began with, whatever has its name now."""
+    with cluster(tag) as c:
+        told = begin(c, 'holdfast-work')
+        still_checks(c)
+        os.unlink(f'{c.dir}/bin/holdfast-work')
+        shutil.copy('/bin/false', f'{c.dir}/bin/holdfast-work')
+        for name in ('holdfast-monitor', 'holdfast-work'):
+            kill(c, name)
+            still_checks(c)
+        deaths = len(c.events('n1', 'monitors-died'))
+        c.apply(c.config_text('n1').replace('"own"', '"renamed"'))  # the monitors get other numbers
+        c.wait_monitor('n1', 'renamed', 'Normal', 'n1')
+        still_checks(c)
+        check(len(c.events('n1', 'monitors-died')) == deaths, 'the change has cost a process')
+        check(orders(c) == told, f'the service was touched: {orders(c)}')
+        return 'checks go on after two kills and a new configuration'
+
+
+def work_without_disk(tag):
+    """The file system with the programs is gone: checks go on, also in a new process."""
+    with cluster(tag) as c:
+        folder = f'{c.dir}/bin'
+        os.mkdir(folder)
+        sh('mkfs.ext4', '-q', f'{c.dir}/image', '64M')
+        sh('mount', '-o', 'loop', f'{c.dir}/image', folder)
+        try:
+            told = begin(c, 'holdfast-work')
+            c.wait_monitor('n1', 'probe', 'Normal', 'n1')
+            with open(f'{folder}/holdfast-work', 'rb') as f:
+                os.fsync(f.fileno())
+                os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+                fcntl.ioctl(f, SHUTDOWN, struct.pack('I', AT_ONCE))
+            check(sh('sh', '-c', f'{folder}/holdfast-work', check=False).returncode in (126, 127), 'the program can still be started')
+            still_checks(c)
+            kill(c, 'holdfast-monitor')
+            still_checks(c)
+            check(orders(c) == told, f'the service was touched: {orders(c)}')
+        finally:
+            sh('umount', '--lazy', folder)
+        return 'checks go on'
+
+
+ALL = [work_missing, work_replaced, work_without_disk]
