@@ -15,7 +15,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -360,50 +359,4 @@ int files_main(int argc, char **argv)
 			return verbs[i].run(argv + 2);
 	(void)fail("there is no such work on files");
 	return 64;
-}
-
-/* ---- one job after the other: starting a process costs more than most jobs ---- */
-
-/* The arguments are in `text`. False: none comes any more. */
-static bool take_order(char text[FILES_ORDER_MAX], char *argv[FILES_ARGS_MAX + 2], int *ret_argc)
-{
-	struct pollfd line = {.fd = STDOUT_FILENO, .events = POLLIN};
-	union files_control control;
-	struct iovec part = {text, FILES_ORDER_MAX};
-	struct msghdr message = {.msg_iov = &part,
-				 .msg_iovlen = 1,
-				 .msg_control = control.bytes,
-				 .msg_controllen = sizeof control.bytes};
-	const struct cmsghdr *head;
-	ssize_t n;
-	int memory, argc = 1;
-
-	if (poll(&line, 1, FILES_STAY_US / USEC_PER_MSEC) <= 0)
-		return false;
-	n = recvmsg(line.fd, &message, MSG_CMSG_CLOEXEC);
-	head = n > 0 ? CMSG_FIRSTHDR(&message) : NULL;
-	if (!head || text[n - 1] != '\0')
-		return false;
-	memcpy(&memory, CMSG_DATA(head), sizeof memory);
-	for (char *at = text; at < text + n && argc <= FILES_ARGS_MAX; at += strlen(at) + 1)
-		argv[argc++] = at;
-	argv[argc] = NULL;
-	*ret_argc = argc;
-	n = dup2(memory, STDIN_FILENO);
-	(void)close(memory);
-	return n >= 0;
-}
-
-int files_stay(int argc, char **argv)
-{
-	char text[FILES_ORDER_MAX], *next[FILES_ARGS_MAX + 2] = {argv[0]};
-
-	do {
-		int code = files_main(argc, argv);
-
-		if (send(STDOUT_FILENO, &code, sizeof code, MSG_NOSIGNAL) < 0)
-			return code;
-		argv = next;
-	} while (take_order(text, next, &argc));
-	return FILES_GONE;
 }

@@ -14,7 +14,7 @@
 static const struct {
 	const char *word;
 	int (*run)(int argc, char **argv);
-} jobs[] = {{"monitor", monitor_main}, {"files", files_main}, {"files-stay", files_stay}};
+} jobs[] = {{"monitor", monitor_main}, {"files", files_main}};
 
 static int work(int argc, char **argv)
 {

@@ -2,15 +2,14 @@
 #include "agent/files/files.h"
 
 #include "agent/host.h"
-#include "util/clock.h"
 #include "util/file.h"
 #include "util/parse.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/epoll.h>
 
 #define JOBS_MAX   8 /* of one lane */
 #define ANSWER_MAX (1024 * 1024 + 4096)
@@ -28,11 +27,6 @@ struct lane {
 	struct waiting job[JOBS_MAX]; /* the first one runs */
 	unsigned int n;
 	uint32_t running; /* 0: none */
-	/* Of a process that stays: */
-	int line; /* it tells its results here, and is given the next job; -1: there is none */
-	sd_event_source *source;
-	ha_time until; /* no job after that */
-	bool idle;     /* it has done all that it was given */
 };
 
 struct files {
@@ -46,21 +40,9 @@ int files_new(struct host *host, struct files **ret)
 	if (!*ret)
 		return -ENOMEM;
 	(*ret)->host = host;
-	for (int i = 0; i < FILES_LANES_; i++) {
+	for (int i = 0; i < FILES_LANES_; i++)
 		(*ret)->lane[i].files = *ret;
-		(*ret)->lane[i].line = -1;
-	}
 	return 0;
-}
-
-/* A process that stays ends when its line is closed, unless it works. */
-static void close_line(struct lane *lane)
-{
-	lane->source = sd_event_source_disable_unref(lane->source);
-	if (lane->line >= 0)
-		(void)close(lane->line);
-	lane->line = -1;
-	lane->idle = false;
 }
 
 static void waiting_free(struct waiting *job)
@@ -76,11 +58,9 @@ struct files *files_free(struct files *files)
 {
 	if (!files)
 		return NULL;
-	for (int i = 0; i < FILES_LANES_; i++) {
-		close_line(&files->lane[i]);
+	for (int i = 0; i < FILES_LANES_; i++)
 		for (unsigned int k = 0; k < files->lane[i].n; k++)
 			waiting_free(&files->lane[i].job[k]);
-	}
 	free(files);
 	return NULL;
 }
@@ -88,87 +68,22 @@ struct files *files_free(struct files *files)
 /* ---- starting ---- */
 
 static void job_done(uint32_t job, const struct proc_end *end, void *userdata);
-static int on_result(sd_event_source *, int fd, uint32_t, void *userdata);
 
-/* *ret_theirs is to be closed once the process has its own. */
-static int open_line(struct lane *lane, int *ret_theirs)
-{
-	int fds[2], r;
-
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
-		return -errno;
-	lane->line = fds[0];
-	*ret_theirs = fds[1];
-	r = sd_event_add_io(lane->files->host->event, &lane->source, lane->line, EPOLLIN, on_result,
-			    lane);
-	if (r >= 0)
-		r = sd_event_source_set_priority(lane->source, AGENT_PRIORITY_STORE);
-	return r < 0 ? r : 0;
-}
-
-static int start_process(struct lane *lane)
+static int run(struct lane *lane)
 {
 	char *argv[FILES_ARGS_MAX + 2] = {(char[]){"files"}};
 	struct files *files = lane->files;
 	const struct waiting *first = &lane->job[0];
 	struct proc_program program = {
 		.name = "files", .argv = argv, .input = first->memory, .limit_us = first->limit_us};
-	_cleanup_close_ int theirs = -1;
-	int r = 0;
+	int r;
 
 	for (size_t i = 0; first->args[i]; i++)
 		argv[1 + i] = first->args[i];
-	close_line(lane);
-	if (lane == &files->lane[FILES_DISK]) {
-		r = open_line(lane, &theirs);
-		argv[0] = "files-stay";
-		program.output = theirs;
-		program.limit_us += FILES_STAY_US;
-		lane->until = ha_time_add(clock_boot(), FILES_STAY_US);
-	}
+	r = proc_job_run(files->host->work, &program, job_done, files);
 	if (r >= 0)
-		r = proc_job_run(files->host->work, &program, job_done, files);
-	if (r < 0)
-		close_line(lane);
-	else
 		lane->running = (uint32_t)r;
 	return r;
-}
-
-int files_order(int line, int memory, char *const *args)
-{
-	char text[FILES_ORDER_MAX];
-	union files_control control = {.head = {.cmsg_level = SOL_SOCKET,
-						.cmsg_type = SCM_RIGHTS,
-						.cmsg_len = CMSG_LEN(sizeof memory)}};
-	struct iovec part = {text, 0};
-	const struct msghdr message = {.msg_iov = &part,
-				       .msg_iovlen = 1,
-				       .msg_control = control.bytes,
-				       .msg_controllen = sizeof control.bytes};
-
-	for (; *args; args++) {
-		size_t n = strlen(*args) + 1;
-
-		if (n > sizeof text - part.iov_len)
-			return -E2BIG;
-		memcpy(text + part.iov_len, *args, n);
-		part.iov_len += n;
-	}
-	memcpy(CMSG_DATA(&control.head), &memory, sizeof memory);
-	return sendmsg(line, &message, MSG_DONTWAIT | MSG_NOSIGNAL) < 0 ? -errno : 0;
-}
-
-/* Gives the first job to the process that did the one before, if still there, or to a new one. */
-static int run(struct lane *lane)
-{
-	const struct waiting *first = &lane->job[0];
-
-	if (!lane->idle || ha_time_reached(lane->until, clock_boot()) ||
-	    files_order(lane->line, first->memory, first->args) < 0)
-		return start_process(lane);
-	lane->idle = false;
-	return 0;
 }
 
 /* Takes the first one out and tells what came of it. */
@@ -183,14 +98,9 @@ static void finish(struct lane *lane, bool ok, const char *answer, size_t n)
 	waiting_free(&job);
 }
 
-static bool works(const struct lane *lane)
-{
-	return lane->running && !lane->idle;
-}
-
 static void start_next(struct lane *lane)
 {
-	while (lane->n > 0 && !works(lane)) {
+	while (lane->n > 0 && !lane->running) {
 		int r = run(lane);
 
 		if (r < 0)
@@ -228,7 +138,7 @@ int files_run(struct files *files, const struct files_job *job)
 	r = copy_job(job, &waiting);
 	if (r >= 0) {
 		lane->job[lane->n++] = waiting;
-		if (works(lane) || lane->n > 1)
+		if (lane->running || lane->n > 1)
 			return 0;
 		r = run(lane);
 		if (r >= 0)
@@ -279,47 +189,6 @@ static void lane_ended(struct lane *lane, const struct proc_end *end)
 		finish(lane, false, text, strlen(text));
 }
 
-/* The exit code that a process that stays has told on its line. False: it has told none. */
-static bool read_result(const struct lane *lane, struct proc_end *ret)
-{
-	int code;
-
-	if (lane->line < 0 || lane->idle ||
-	    recv(lane->line, &code, sizeof code, MSG_DONTWAIT) != sizeof code)
-		return false;
-	*ret = (struct proc_end){.how = PROC_EXITED, .code = code};
-	if (code != 0)
-		(void)snprintf(ret->text, sizeof ret->text, "exit status %d", code);
-	return true;
-}
-
-static int on_result(sd_event_source *source, int, uint32_t, void *userdata)
-{
-	struct lane *lane = userdata;
-	struct proc_end end;
-
-	if (!read_result(lane, &end)) /* job_done() follows */
-		return sd_event_source_set_enabled(source, SD_EVENT_OFF);
-	lane->idle = true;
-	lane_ended(lane, &end);
-	start_next(lane);
-	lane->files->host->turn(lane->files->host);
-	return 0;
-}
-
-static void process_ended(struct lane *lane, const struct proc_end *end)
-{
-	struct proc_end told = *end;
-	/* one that had just gone did not see its next job */
-	bool worked = read_result(lane, &told) ||
-		      (!lane->idle && !(end->how == PROC_EXITED && end->code == FILES_GONE));
-
-	close_line(lane);
-	lane->running = 0;
-	if (worked)
-		lane_ended(lane, &told);
-}
-
 static void job_done(uint32_t job, const struct proc_end *end, void *userdata)
 {
 	struct files *files = userdata;
@@ -329,7 +198,8 @@ static void job_done(uint32_t job, const struct proc_end *end, void *userdata)
 
 		if (lane->running != job)
 			continue;
-		process_ended(lane, end);
+		lane->running = 0;
+		lane_ended(lane, end);
 		start_next(lane);
 		files->host->turn(files->host);
 		return;

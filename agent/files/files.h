@@ -20,15 +20,9 @@
  *   fetch SOCKET NODE HASH      asks NODE for a text; answers it
  *   missing                     agent/machine/missing.h
  *   steps SOCKET                agent/peers/steps.h
- *
- * One that has worked on the disk stays for a moment: a configuration is mostly installed right
- * after it was kept.
  */
 
 #include "include/config.h"
-
-#include <limits.h>
-#include <sys/socket.h>
 
 #define CONFIG_PENDING	    "config.pending"
 #define CONFIG_APPLIED	    "config.applied"
@@ -65,22 +59,6 @@ _must_check_ int files_run(struct files *files, const struct files_job *job);
 
 /* In the other process: a name, the verb, and so on. The exit code. */
 int files_main(int argc, char **argv);
-
-#define FILES_STAY_US (2 * USEC_PER_SEC)
-#define FILES_GONE    65 /* exit code of one that has got no other job */
-
-/* A further job: its arguments, each with its NUL, and the descriptor of its memory. */
-#define FILES_ORDER_MAX (FILES_ARGS_MAX * PATH_MAX)
-union files_control {
-	struct cmsghdr head;
-	char bytes[CMSG_SPACE(sizeof(int))];
-};
-
-/* Runs files_main(), tells its exit code through standard output, a SOCK_SEQPACKET, and does the
- * further jobs that it is given there. */
-int files_stay(int argc, char **argv);
-/* Gives a process that stays another job. -errno: it is gone, or `args` are too long. */
-_must_check_ int files_order(int line, int memory, char *const *args);
 
 /* What config.applied says. -ENOENT, -EBADMSG. */
 struct config_applied {

@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 
@@ -195,64 +194,6 @@ TEST(failures, setup, teardown)
 	/* the command line is not for people */
 	assert_int_equal(RUN(f, TEXT, "keep"), 64);
 	assert_int_equal(RUN(f, TEXT, "frobnicate", f->dir), 64);
-}
-
-static int make_memory(const char *text)
-{
-	int memory = memfd_create("test", MFD_CLOEXEC);
-
-	assert_int_equal(write(memory, text, strlen(text)), strlen(text));
-	return memory;
-}
-
-static int next_result(int line)
-{
-	int code = -1;
-
-	assert_int_equal(recv(line, &code, sizeof code, 0), sizeof code);
-	return code;
-}
-
-/* One process keeps a configuration and installs it; the end of its line ends it. */
-TEST(stay, setup, teardown)
-{
-	struct fixture *f = *state;
-	int first = make_memory(TEXT), second = make_memory("changed\n"), fds[2], status;
-	char conf[128], *argv[] = {(char *)"--files", (char *)"keep", f->dir, (char *)"0", NULL};
-	char *args[] = {(char *)"install",
-			f->dir,
-			path_of(f, "conf", conf),
-			(char *)"7",
-			(char *)"00000000deadbeef",
-			(char *)"123",
-			NULL};
-	pid_t pid;
-
-	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds), 0);
-	pid = fork();
-	assert_true(pid >= 0);
-	if (pid == 0) {
-		(void)close(fds[0]);
-		if (dup2(first, STDIN_FILENO) < 0 || dup2(fds[1], STDOUT_FILENO) < 0)
-			_exit(99);
-		_exit(files_stay(4, argv));
-	}
-	(void)close(fds[1]);
-	assert_int_equal(next_result(fds[0]), 0);
-	expect_file(f, CONFIG_PENDING, TEXT, 0600);
-	assert_int_equal(files_order(fds[0], second, args), 0);
-	assert_int_equal(next_result(fds[0]), 0);
-	expect_file(f, "conf", "changed\n", 0600);
-	assert_false(is_there(f, CONFIG_PENDING));
-	args[1] = NULL;
-	assert_int_equal(files_order(fds[0], second, args), 0);
-	assert_int_equal(next_result(fds[0]), 64);
-	(void)close(fds[0]);
-	assert_int_equal(waitpid(pid, &status, 0), pid);
-	assert_true(WIFEXITED(status));
-	assert_int_equal(WEXITSTATUS(status), FILES_GONE);
-	(void)close(first);
-	(void)close(second);
 }
 
 TEST(applied, setup, teardown)
