@@ -6,7 +6,8 @@
  * Resources of this node: what is common to all (operations of the core, marks of what runs,
  * answers), and their types. A type is a file of its own in resource/ and a row in
  * resource/types.c: its struct says how it is configured, checked, started, stopped and looked at,
- * and nothing else knows it.
+ * and nothing else knows it. What waits for programs is no part of holdfastd, and stands apart:
+ * resource/inspect.c, resource/looks.c.
  */
 
 #include "include/config_key.h"
@@ -94,9 +95,6 @@ struct resource_type {
 	bool brief;		       /* its start takes milliseconds, as that of an address */
 	/* Pure: what no value alone shows, of resource `index`. NULL: nothing. */
 	void (*check)(const struct config *config, uint16_t index, struct config_report *report);
-	/* What only a look at this machine shows, of all of this type: runs programs, and waits for
-	 * them. NULL: nothing. */
-	void (*inspect)(const struct config *config, struct config_report *report);
 	/* Thing `i` without which the resource cannot run here: "program PATH", "device PATH" or
 	 * "unit NAME". False: there are fewer. NULL: it needs nothing, or others look (floating
 	 * IPs: the network). */
@@ -198,6 +196,8 @@ static inline bool resource_is_isolated(const struct resource_config *resource)
 extern const struct resource_type *const resource_types[];
 #define RESOURCE_TYPES_MAX 16
 
+/* For `config check`: what only a look at this machine shows. Runs programs, and waits for them. */
+void resource_inspect(const struct config *config, struct config_report *report);
 /* Whether the quorum disk is the one that is configured, by its label. Waits for the disk, 10 s at
  * most. One that is not there is told only if it `must_be_there`. */
 void resource_check_quorum_disk(const struct config *config, bool must_be_there,

@@ -10,9 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PROGRAM "holdfast-connections"
-#define LOOK_US (5 * USEC_PER_SEC)
-
 struct connections_own {
 	uint64_t wait_us;
 };
@@ -59,38 +56,6 @@ static void check(const struct config *config, uint16_t index, struct config_rep
 	}
 }
 
-/* Whether a failover would lose the connections, and why. */
-static bool is_idle(char ret_why[static PROC_TEXT_SIZE])
-{
-	char path[PATH_MAX];
-	char *argv[] = {path, "check", NULL};
-	const struct proc_program program = {
-		.argv = argv, .limit_us = LOOK_US, .ends_with_us = true};
-	struct proc_output output = {.data = ret_why, .size = PROC_TEXT_SIZE - 1};
-	struct proc_watch watch;
-
-	if (program_find(PROGRAM, path) < 0)
-		return false;
-	proc_watch_start(&watch, &program, &output);
-	proc_watch_wait(&watch);
-	ret_why[output.n] = '\0';
-	ret_why[strcspn(ret_why, "\n")] = '\0';
-	return watch.end.how == PROC_EXITED && watch.end.code != 0;
-}
-
-/* Checks this node, once; the monitor of the manual page checks all nodes, all the time. */
-static void inspect(const struct config *config, struct config_report *report)
-{
-	char why[PROC_TEXT_SIZE];
-
-	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (config->resources[i].type == &resource_connections && is_idle(why))
-			config_warning(report, CONFIG_RESOURCE, &config->resources[i],
-				       "a failover from or to this node would cut all connections: "
-				       "%s",
-				       why);
-}
-
 /* What a node that has lost its floating IPs knows of connections harms nobody. */
 static bool lets_go(const struct resource_config *)
 {
@@ -104,7 +69,7 @@ static int run(const struct resource_order *order)
 	char *argv[] = {path, "start", limit, NULL};
 	char **env = exec_env_new(&order->context);
 	struct proc_program program = {.argv = argv, .env = env, .mark = DISK_REASON, .says = true};
-	int r = program_find(PROGRAM, path);
+	int r = program_find(CONNECTIONS_PROGRAM, path);
 
 	(void)snprintf(limit, sizeof limit, "%.3f", (double)own->wait_us / USEC_PER_SEC);
 	if (order->stop) {
@@ -123,9 +88,8 @@ const struct resource_type resource_connections = {
 	.own_size = sizeof(struct connections_own),
 	.brief = true,
 	.check = check,
-	.inspect = inspect,
 	.lets_go = lets_go,
 	.run = run,
-	.cannot = {"cannot run " PROGRAM, "cannot run " PROGRAM},
+	.cannot = {"cannot run " CONNECTIONS_PROGRAM, "cannot run " CONNECTIONS_PROGRAM},
 	.kill = resources_end_program,
 };

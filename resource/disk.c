@@ -3,8 +3,7 @@
  * program of its own (disk/), since a disk may hang. */
 #include "include/disk.h"
 #include "include/reserve.h"
-#include "include/volume.h"
-#include "resource/disk_waits.h"
+#include "resource/disk.h"
 #include "resource/env.h"
 #include "resource/types.h"
 #include "util/program.h"
@@ -18,13 +17,7 @@
 #define LOOK_S	   10
 #define OWNER_S	   1 /* between looks with a reservation: another node may have taken the disk */
 #define READ_S	   60
-#define TEST_US	   (10 * USEC_PER_SEC)
 #define LOOK_LIMIT 20
-
-struct disk_own {
-	char *device, *mount_point, *filesystem, *options;
-	bool lvm, check, reservation;
-};
 
 static const struct {
 	const char *tag, *folder;
@@ -222,18 +215,12 @@ static void print_label(const char *label, char *ret, size_t size)
 	ret[n] = '\0';
 }
 
-/* A volume shows only on the node that has it in use (docs/volumes.md). */
-static bool on_volume(const struct disk_own *own)
-{
-	return strncmp(own->device, VOLUME_DEVICES, strlen(VOLUME_DEVICES)) == 0;
-}
-
 /* Rule E13, and U10: who has lost a volume writes to it no more. */
 static bool lets_go(const struct resource_config *r)
 {
 	const struct disk_own *own = r->own;
 
-	return own->reservation || on_volume(own);
+	return own->reservation || disk_on_volume(own);
 }
 
 /* A node needs the device; but not a logical volume, which shows only where it is active. */
@@ -242,7 +229,7 @@ static bool need(const struct resource_config *r, unsigned int i,
 {
 	const struct disk_own *own = r->own;
 
-	if (i > 0 || own->lvm || on_volume(own))
+	if (i > 0 || own->lvm || disk_on_volume(own))
 		return false;
 	for (size_t k = 0; k < sizeof tags / sizeof *tags; k++) {
 		size_t n = strlen(tags[k].tag);
@@ -294,9 +281,8 @@ static void add_order(struct env_builder *b, const struct config *config,
 		env_add(b, "quorum=%s", config->quorum_disk.device);
 }
 
-/* Arguments are made as environments are. `order` NULL: a look while it is online. */
-static char **make_arguments(const struct resource_config *r, const char *action,
-			     const struct config *config, const struct resource_order *order)
+char **disk_arguments(const struct resource_config *r, const char *action,
+		      const struct config *config, const struct resource_order *order)
 {
 	const struct disk_own *own = r->own;
 	struct env_builder b = env_begin(NULL);
@@ -318,95 +304,9 @@ static char **make_arguments(const struct resource_config *r, const char *action
 	return env_end(&b);
 }
 
-/* Runs the program, and frees its arguments. False: it has no objection. */
-static bool objects(char **argv, char ret_why[static PROC_TEXT_SIZE])
-{
-	char printed[1024];
-	struct proc_output output = {.data = printed, .size = sizeof printed};
-	struct proc_program program = {.argv = argv, .limit_us = TEST_US, .ends_with_us = true};
-	struct proc_watch watch = {.end.how = PROC_NOT_RUN};
-
-	if (argv) {
-		proc_watch_start(&watch, &program, &output);
-		proc_watch_wait(&watch);
-	}
-	(void)exec_env_free(argv);
-	proc_find_reason(printed, output.n, DISK_REASON, ret_why);
-	return watch.end.how == PROC_EXITED && watch.end.code == DISK_FAILED;
-}
-
-/* Tests whether the disks can be reserved, before a failover needs that. */
-static void test_reservation(const struct config *config, const struct resource_config *r,
-			     struct config_report *report)
-{
-	char why[PROC_TEXT_SIZE];
-
-	if (objects(make_arguments(r, "test", config, NULL), why))
-		config_warning(report, CONFIG_RESOURCE, r, "reservation: %s", why);
-}
-
-/* Here, since the program of the quorum disk is holdfast-disk, too. */
-void resource_check_quorum_disk(const struct config *config, bool must_be_there,
-				struct config_report *report)
-{
-	const struct quorum_disk_config *disk = &config->quorum_disk;
-	char path[PATH_MAX], why[PROC_TEXT_SIZE];
-	struct env_builder b;
-
-	/* that there is no such device is said by config_check_quorum_device() */
-	if (!disk->device || (!must_be_there && access(disk->device, R_OK) < 0) ||
-	    program_find(DISK_PROGRAM, path) < 0)
-		return;
-	b = env_begin(NULL);
-	env_add(&b, "%s", path);
-	env_add(&b, "compare");
-	env_add(&b, "device=%s", disk->device);
-	env_add(&b, "cluster=%s", config->cluster_name);
-	env_add(&b, "id=%s", disk->id);
-	if (objects(env_end(&b), why))
-		config_report_warning(report, disk->line, "quorum_disk: %s", why);
-}
-
-/* A file system is unmounted only when the disk has answered, or the kernel has given it up. */
-static void check_wait(const struct resource_config *r, struct config_report *report)
-{
-	static const char kind[] = "device ";
-	const struct disk_own *own = r->own;
-	unsigned int stop_s = (unsigned int)(r->stop_timeout_us / USEC_PER_SEC);
-	char file[RESOURCE_NEED_SIZE], path[PATH_MAX], time[24] = "for ever";
-	struct disk_waits waits;
-
-	if (!realpath(need(r, 0, file) ? file + strlen(kind) : own->device, path))
-		return; /* this machine does not reach it */
-	disk_waits("/sys", strrchr(path, '/') + 1, &waits);
-	if (waits.longest_s <= stop_s)
-		return;
-	if (waits.longest_s != DISK_WAITS_FOR_EVER)
-		(void)snprintf(time, sizeof time, "for %u s", (unsigned int)waits.longest_s);
-	config_warning(report, CONFIG_RESOURCE, r,
-		       "if this node loses the disk, reads and writes wait %s, longer than "
-		       "stop_timeout (%u s). The group could not stop here, and no other node "
-		       "would start it. Raise stop_timeout, or limit the wait: echo %u >%s",
-		       time, stop_s, stop_s / 2 / waits.tries + 1, waits.setting);
-}
-
-static void inspect(const struct config *config, struct config_report *report)
-{
-	for (uint16_t i = 0; i < config->n_resources; i++) {
-		const struct resource_config *r = &config->resources[i];
-
-		if (r->type != &resource_disk)
-			continue;
-		if (!lets_go(r)) /* else others do not wait for the stop */
-			check_wait(r, report);
-		else if (!on_volume(r->own) && geteuid() == 0)
-			test_reservation(config, r, report);
-	}
-}
-
 static int act(const struct resource_order *order, const char *action)
 {
-	char **argv = make_arguments(order->config, action,
+	char **argv = disk_arguments(order->config, action,
 				     resources_host(order->resources)->config, order);
 	char **env = exec_env_new(&order->context);
 	struct proc_program program = {.argv = argv, .env = env, .mark = DISK_REASON, .says = true};
@@ -472,7 +372,7 @@ static enum resource_found look_now(const struct resource_config *r,
 				    const struct resource_runner *runner,
 				    char text[static EVENT_TEXT_SIZE])
 {
-	char **argv = make_arguments(r, how->depth > 0 ? "read" : "look", runner->config, NULL);
+	char **argv = disk_arguments(r, how->depth > 0 ? "read" : "look", runner->config, NULL);
 	struct proc_program program = {.argv = argv};
 	struct proc_end end = {.how = PROC_NOT_RUN};
 
@@ -490,7 +390,6 @@ const struct resource_type resource_disk = {
 	.keys = keys,
 	.own_size = sizeof(struct disk_own),
 	.check = check,
-	.inspect = inspect,
 	.lets_go = lets_go,
 	.need = need,
 	.run = run,

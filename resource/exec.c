@@ -46,11 +46,6 @@ static bool need(const struct resource_config *r, unsigned int i,
 	return true;
 }
 
-static void inspect(const struct config *config, struct config_report *report)
-{
-	resource_check_drbd(config, "/etc/drbd.d", report);
-}
-
 static void check(const struct config *config, uint16_t index, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
@@ -99,7 +94,6 @@ const struct resource_type resource_exec = {
 	.keys = keys,
 	.own_size = sizeof(struct exec_own),
 	.check = check,
-	.inspect = inspect,
 	.need = need,
 	.promotes = promotes,
 	.run = run,

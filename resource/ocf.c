@@ -342,7 +342,6 @@ const struct resource_type resource_ocf = {
 	.name = "ocf",
 	.keys = keys,
 	.own_size = sizeof(struct ocf_own),
-	.inspect = ocf_inspect,
 	.need = need,
 	.promotes = promotes,
 	.tend = tend,

@@ -69,7 +69,7 @@ const char *ocf_exit_to_string(int code);
 /* The same of a program's end, in `buf` if need be. */
 const char *ocf_explain(const struct proc_end *end, char buf[static EVENT_TEXT_SIZE]);
 
-/* resource_type.inspect */
+/* Part of resource_inspect(). */
 void ocf_inspect(const struct config *config, struct config_report *report);
 
 #endif

@@ -10,6 +10,8 @@
 extern const struct resource_type resource_fip, resource_exec, resource_systemd, resource_ocf,
 	resource_disk, resource_volume, resource_connections, resource_postgres;
 
+#define CONNECTIONS_PROGRAM "holdfast-connections"
+
 const struct resource_host *resources_host(const struct resources *resources);
 
 /* What a type keeps (begin()), and the number that a resource keeps while its index changes. */

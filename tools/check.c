@@ -91,9 +91,7 @@ static void check_agents(const struct config *config, struct config_report *repo
 {
 	fence_inspect(config, report);
 	resource_check_quorum_disk(config, false, report);
-	for (size_t i = 0; resource_types[i]; i++)
-		if (resource_types[i]->inspect)
-			resource_types[i]->inspect(config, report);
+	resource_inspect(config, report);
 	config_report_sort(report);
 }
 

@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* `holdfast config check`: what only a look at this machine shows. It may wait. */
+#include "include/disk.h"
+#include "resource/disk.h"
+#include "resource/disk_waits.h"
+#include "resource/env.h"
+#include "resource/ocf.h"
+#include "resource/types.h"
+#include "util/file.h"
+#include "util/program.h"
+
+#include <dirent.h>
+
+#define TEST_US	 (10 * USEC_PER_SEC)
+#define LOOK_US	 (5 * USEC_PER_SEC)
+#define FILE_MAX ((size_t)1 << 20)
+/* Advised start_retries: each takes 0.5 s or more, and `ping-int` of DRBD is 10 s by default. */
+#define RETRIES 20
+
+/* ---- disks ---- */
+
+/* Runs the program, and frees its arguments. False: it has no objection. */
+static bool objects(char **argv, char ret_why[static PROC_TEXT_SIZE])
+{
+	char printed[1024];
+	struct proc_output output = {.data = printed, .size = sizeof printed};
+	struct proc_program program = {.argv = argv, .limit_us = TEST_US, .ends_with_us = true};
+	struct proc_watch watch = {.end.how = PROC_NOT_RUN};
+
+	if (argv) {
+		proc_watch_start(&watch, &program, &output);
+		proc_watch_wait(&watch);
+	}
+	(void)exec_env_free(argv);
+	proc_find_reason(printed, output.n, DISK_REASON, ret_why);
+	return watch.end.how == PROC_EXITED && watch.end.code == DISK_FAILED;
+}
+
+/* Tests whether the disks can be reserved, before a failover needs that. */
+static void test_reservation(const struct config *config, const struct resource_config *r,
+			     struct config_report *report)
+{
+	char why[PROC_TEXT_SIZE];
+
+	if (objects(disk_arguments(r, "test", config, NULL), why))
+		config_warning(report, CONFIG_RESOURCE, r, "reservation: %s", why);
+}
+
+/* Here, since the program of the quorum disk is holdfast-disk, too. */
+void resource_check_quorum_disk(const struct config *config, bool must_be_there,
+				struct config_report *report)
+{
+	const struct quorum_disk_config *disk = &config->quorum_disk;
+	char path[PATH_MAX], why[PROC_TEXT_SIZE];
+	struct env_builder b;
+
+	/* that there is no such device is said by config_check_quorum_device() */
+	if (!disk->device || (!must_be_there && access(disk->device, R_OK) < 0) ||
+	    program_find(DISK_PROGRAM, path) < 0)
+		return;
+	b = env_begin(NULL);
+	env_add(&b, "%s", path);
+	env_add(&b, "compare");
+	env_add(&b, "device=%s", disk->device);
+	env_add(&b, "cluster=%s", config->cluster_name);
+	env_add(&b, "id=%s", disk->id);
+	if (objects(env_end(&b), why))
+		config_report_warning(report, disk->line, "quorum_disk: %s", why);
+}
+
+/* A file system is unmounted only when the disk has answered, or the kernel has given it up. */
+static void check_wait(const struct resource_config *r, struct config_report *report)
+{
+	static const char kind[] = "device ";
+	const struct disk_own *own = r->own;
+	unsigned int stop_s = (unsigned int)(r->stop_timeout_us / USEC_PER_SEC);
+	char file[RESOURCE_NEED_SIZE], path[PATH_MAX], time[24] = "for ever";
+	struct disk_waits waits;
+
+	if (!realpath(r->type->need(r, 0, file) ? file + strlen(kind) : own->device, path))
+		return; /* this machine does not reach it */
+	disk_waits("/sys", strrchr(path, '/') + 1, &waits);
+	if (waits.longest_s <= stop_s)
+		return;
+	if (waits.longest_s != DISK_WAITS_FOR_EVER)
+		(void)snprintf(time, sizeof time, "for %u s", (unsigned int)waits.longest_s);
+	config_warning(report, CONFIG_RESOURCE, r,
+		       "if this node loses the disk, reads and writes wait %s, longer than "
+		       "stop_timeout (%u s). The group could not stop here, and no other node "
+		       "would start it. Raise stop_timeout, or limit the wait: echo %u >%s",
+		       time, stop_s, stop_s / 2 / waits.tries + 1, waits.setting);
+}
+
+static void inspect_disks(const struct config *config, struct config_report *report)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->type != &resource_disk)
+			continue;
+		if (!r->type->lets_go(r)) /* else others do not wait for the stop */
+			check_wait(r, report);
+		else if (!disk_on_volume(r->own) && geteuid() == 0)
+			test_reservation(config, r, report);
+	}
+}
+
+/* ---- connections ---- */
+
+/* Whether a failover would lose the connections, and why. */
+static bool is_idle(char ret_why[static PROC_TEXT_SIZE])
+{
+	char path[PATH_MAX];
+	char *argv[] = {path, "check", NULL};
+	const struct proc_program program = {
+		.argv = argv, .limit_us = LOOK_US, .ends_with_us = true};
+	struct proc_output output = {.data = ret_why, .size = PROC_TEXT_SIZE - 1};
+	struct proc_watch watch;
+
+	if (program_find(CONNECTIONS_PROGRAM, path) < 0)
+		return false;
+	proc_watch_start(&watch, &program, &output);
+	proc_watch_wait(&watch);
+	ret_why[output.n] = '\0';
+	ret_why[strcspn(ret_why, "\n")] = '\0';
+	return watch.end.how == PROC_EXITED && watch.end.code != 0;
+}
+
+/* Checks this node, once; the monitor of the manual page checks all nodes, all the time. */
+static void inspect_connections(const struct config *config, struct config_report *report)
+{
+	char why[PROC_TEXT_SIZE];
+
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].type == &resource_connections && is_idle(why))
+			config_warning(report, CONFIG_RESOURCE, &config->resources[i],
+				       "a failover from or to this node would cut all connections: "
+				       "%s",
+				       why);
+}
+
+/* ---- a DRBD resource that a program puts in use, and that was set up for Pacemaker ---- */
+
+/* Whether a line of this file that is no comment calls crm-fence-peer. */
+static bool calls_pacemaker(const char *path)
+{
+	_cleanup_free_ char *text = NULL;
+	mode_t mode;
+	size_t n;
+
+	if (file_load(path, FILE_MAX, &text, &n, &mode) < 0)
+		return false;
+	for (const char *at = text; (at = strstr(at, "crm-fence-peer")); at++) {
+		const char *line = at;
+
+		while (line > text && line[-1] != '\n')
+			line--;
+		if (!memchr(line, '#', (size_t)(at - line)))
+			return true;
+	}
+	return false;
+}
+
+static bool runs_drbdadm(const struct resource_config *r)
+{
+	const char words[] = "/drbdadm";
+	char need[RESOURCE_NEED_SIZE];
+	size_t n;
+
+	if (r->type != &resource_exec || !resource_exec.need(r, 0, need))
+		return false;
+	n = strlen(need);
+	return n >= sizeof words && strcmp(need + n - (sizeof words - 1), words) == 0;
+}
+
+void resource_check_drbd(const struct config *config, const char *folder,
+			 struct config_report *report)
+{
+	struct dirent **files = NULL;
+	char path[512], found[512] = "";
+	int n = scandir(folder, &files, NULL, alphasort);
+
+	for (int i = 0; i < n; i++) {
+		(void)snprintf(path, sizeof path, "%.200s/%.250s", folder, files[i]->d_name);
+		free(files[i]);
+		if (!found[0] && calls_pacemaker(path))
+			(void)snprintf(found, sizeof found, "%s", path);
+	}
+	free(files);
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (!runs_drbdadm(r))
+			continue;
+		if (r->start_retries < RETRIES)
+			config_report_warning(
+				report, r->line,
+				"resource \"%s\": DRBD may notice only after 10 s that the other "
+				"node has failed, and refuses to start until then. Add "
+				"start_retries = %d",
+				r->name, RETRIES);
+		if (found[0])
+			config_report_warning(
+				report, r->line,
+				"resource \"%s\": DRBD calls crm-fence-peer when a node is lost "
+				"(%.200s), which fails without Pacemaker. Then DRBD stops all "
+				"writes, and no failover works. Use holdfast-fence-peer instead: "
+				"man holdfast-from-pacemaker. Or use a volume of Holdfast",
+				r->name, found);
+	}
+}
+
+void resource_inspect(const struct config *config, struct config_report *report)
+{
+	resource_check_drbd(config, "/etc/drbd.d", report);
+	ocf_inspect(config, report);
+	inspect_disks(config, report);
+	inspect_connections(config, report);
+}
