@@ -157,7 +157,7 @@ void resource_watch(struct agent *agent)
 
 	agent->resources_changed = false;
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (config->resources[i].type->looks && !config->resources[i].everywhere)
+		if (config->resources[i].type->asked && !config->resources[i].everywhere)
 			monitor_order(agent->monitors, monitor_of_resource(config, i),
 				      core_resource_state(agent->host.core, i, agent->host.self) ==
 					      RESOURCE_ONLINE,

@@ -17,7 +17,7 @@
 
 /*
  * Checks are numbered: first the monitors of the configuration, then one for each resource, which
- * is the own check of a type that has one (resource_type.looks).
+ * is the own check of a type that has one (resource_type.asked).
  */
 #define MONITOR_CHECKS_MAX (MONITORS_MAX + RESOURCES_MAX)
 static inline uint16_t monitor_count(const struct config *config)

@@ -142,17 +142,8 @@ struct resource_type {
 	bool (*anywhere)(const struct resource_config *resource);
 	/* For types whose look runs a program: what its end says. NULL: status 0, or not. */
 	enum resource_found (*judge)(const struct proc_end *end);
-	/* For types that are watched by asking: in a process that may wait (monitor/resource.c),
-	 * while one is online. How to look at it, and how many ways there are, the quickest first;
-	 * 0 or -errno: it cannot be watched, `why` says why not. NULL: its driver hears of its
-	 * end. */
-	int (*looks)(const struct resource_config *resource,
-		     struct resource_look ret[static RESOURCE_LOOKS_MAX],
-		     char why[static EVENT_TEXT_SIZE]);
-	enum resource_found (*look_now)(const struct resource_config *resource,
-					const struct resource_look *look,
-					const struct resource_runner *runner,
-					char text[static EVENT_TEXT_SIZE]);
+	/* No driver hears of its end: it is watched by asking, see resource_watcher(). */
+	bool asked;
 	/* The resource runs as long as a process does that its start has left, if one was left.
 	 * NULL: other things show it. */
 	bool (*by_processes)(const struct resource_config *resource);
@@ -191,6 +182,21 @@ static inline bool resource_is_isolated(const struct resource_config *resource)
 {
 	return resource->type && resource->type->isolated && resource->type->isolated(resource);
 }
+
+/* How a resource is asked while it is online, in a process that may wait (monitor/resource.c). */
+struct resource_watcher {
+	/* How to look at it, and how many ways there are, the quickest first; 0 or -errno: it cannot
+	 * be watched, `why` says why not. */
+	int (*looks)(const struct resource_config *resource,
+		     struct resource_look ret[static RESOURCE_LOOKS_MAX],
+		     char why[static EVENT_TEXT_SIZE]);
+	enum resource_found (*look_now)(const struct resource_config *resource,
+					const struct resource_look *look,
+					const struct resource_runner *runner,
+					char text[static EVENT_TEXT_SIZE]);
+};
+/* Of a type that is `asked`; else NULL. */
+const struct resource_watcher *resource_watcher(const struct resource_type *type);
 
 /* NULL-terminated. */
 extern const struct resource_type *const resource_types[];

@@ -356,7 +356,7 @@ static bool is_needed(const struct config *config)
 	bool needed = config->n_monitors > 0;
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		needed |= config->resources[i].type && config->resources[i].type->looks;
+		needed |= config->resources[i].type && config->resources[i].type->asked;
 	return needed;
 }
 

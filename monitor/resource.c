@@ -48,7 +48,8 @@ static void look(const struct monitor *m, struct job_result *ret)
 		.config = m->worker->config, .run = run_program, .userdata = ret};
 	const struct resource_config *r = resource_of(m);
 	const struct resource_look how = ret->looks[0];
-	enum resource_found found = r->type->look_now(r, &how, &runner, ret->text);
+	enum resource_found found =
+		resource_watcher(r->type)->look_now(r, &how, &runner, ret->text);
 
 	ret->outcome = found == RESOURCE_RUNS	? MONITOR_GOOD
 		       : found == RESOURCE_GONE ? MONITOR_FAILED
@@ -58,7 +59,7 @@ static void look(const struct monitor *m, struct job_result *ret)
 static void ask_how(const struct monitor *m, struct job_result *ret)
 {
 	const struct resource_config *r = resource_of(m);
-	int n = r->type->looks(r, ret->looks, ret->text);
+	int n = resource_watcher(r->type)->looks(r, ret->looks, ret->text);
 
 	ret->outcome = n > 0 ? MONITOR_GOOD : MONITOR_TIMED_OUT;
 	for (int i = n > 0 ? n : 0; i < RESOURCE_LOOKS_MAX; i++)

@@ -14,11 +14,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define LOOK_S	   10
-#define OWNER_S	   1 /* between looks with a reservation: another node may have taken the disk */
-#define READ_S	   60
-#define LOOK_LIMIT 20
-
 static const struct {
 	const char *tag, *folder;
 } tags[] = {{"UUID=", "by-uuid"},
@@ -341,22 +336,6 @@ static int look(const struct resource_order *order)
 	return act(order, "find");
 }
 
-/* ---- while it is online ---- */
-
-static int looks(const struct resource_config *r,
-		 struct resource_look ret[static RESOURCE_LOOKS_MAX],
-		 char why[static EVENT_TEXT_SIZE])
-{
-	const struct disk_own *own = r->own;
-
-	(void)why;
-	ret[0] = (struct resource_look){.depth = 0,
-					.interval_s = own->reservation ? OWNER_S : LOOK_S,
-					.timeout_s = LOOK_LIMIT};
-	ret[1] = (struct resource_look){.depth = 10, .interval_s = READ_S, .timeout_s = LOOK_LIMIT};
-	return 2;
-}
-
 enum resource_found resources_judge_disk(const struct proc_end *end)
 {
 	if (end->how != PROC_EXITED || end->cut)
@@ -365,24 +344,6 @@ enum resource_found resources_judge_disk(const struct proc_end *end)
 	       : end->code == DISK_GONE	  ? RESOURCE_GONE
 	       : end->code == DISK_IN_USE ? RESOURCE_IN_USE
 					  : RESOURCE_UNSURE;
-}
-
-static enum resource_found look_now(const struct resource_config *r,
-				    const struct resource_look *how,
-				    const struct resource_runner *runner,
-				    char text[static EVENT_TEXT_SIZE])
-{
-	char **argv = disk_arguments(r, how->depth > 0 ? "read" : "look", runner->config, NULL);
-	struct proc_program program = {.argv = argv};
-	struct proc_end end = {.how = PROC_NOT_RUN};
-
-	if (argv)
-		runner->run(&program, DISK_REASON, &end, text, runner->userdata);
-	(void)exec_env_free(argv);
-	if (!text[0])
-		(void)snprintf(text, EVENT_TEXT_SIZE, "%s",
-			       argv ? end.text : DISK_PROGRAM " is not installed");
-	return resources_judge_disk(&end);
 }
 
 const struct resource_type resource_disk = {
@@ -400,6 +361,5 @@ const struct resource_type resource_disk = {
 	.mounts = true,
 	.anywhere = names_one_disk,
 	.judge = resources_judge_disk,
-	.looks = looks,
-	.look_now = look_now,
+	.asked = true,
 };

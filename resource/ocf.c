@@ -2,7 +2,6 @@
 #include "resource/ocf.h"
 
 #include "resource/env.h"
-#include "resource/ocf_metadata.h"
 #include "resource/types.h"
 #include "util/program.h"
 
@@ -284,25 +283,6 @@ const char *ocf_explain(const struct proc_end *end, char buf[static EVENT_TEXT_S
 	return buf;
 }
 
-/* ---- while it is online ---- */
-
-static int looks(const struct resource_config *r,
-		 struct resource_look ret[static RESOURCE_LOOKS_MAX],
-		 char why[static EVENT_TEXT_SIZE])
-{
-	_cleanup_free_ struct ocf_metadata *meta = calloc(1, sizeof *meta);
-	char path[OCF_PATH_SIZE];
-	int k = meta ? ocf_path(((const struct ocf_own *)r->own)->agent, path) : -ENOMEM;
-
-	if (k >= 0)
-		k = ocf_metadata_read(path, meta, why);
-	if (k < 0)
-		return k;
-	memcpy(ret, meta->looks, sizeof meta->looks);
-	(void)snprintf(why, EVENT_TEXT_SIZE, "its resource agent has no regular monitor action");
-	return meta->n_looks;
-}
-
 /* Only an answer of the agent counts. Some answer with other codes for what is promoted or not
  * quite well, and one that does not know the question knows nothing. */
 static enum resource_found judge(const struct proc_end *end)
@@ -313,29 +293,6 @@ static enum resource_found judge(const struct proc_end *end)
 			       end->code == OCF_DEGRADED || end->code == OCF_DEGRADED_PROMOTED
 		       ? RESOURCE_RUNS
 		       : RESOURCE_GONE;
-}
-
-static enum resource_found look_now(const struct resource_config *r,
-				    const struct resource_look *how,
-				    const struct resource_runner *runner,
-				    char text[static EVENT_TEXT_SIZE])
-{
-	const struct exec_context context = {.resource = r->name, .group = ""};
-	_cleanup_(ocf_action_done) struct ocf_action action;
-	struct proc_end end = {.how = PROC_NOT_RUN};
-	char buf[EVENT_TEXT_SIZE];
-	int k = ocf_action_make(
-		&action, r, "monitor",
-		ocf_env_new(r, how->timeout_s * USEC_PER_SEC, how, exec_env_new(&context)));
-
-	if (k < 0) {
-		(void)snprintf(text, EVENT_TEXT_SIZE, "%s", strerror(-k));
-		return RESOURCE_UNSURE;
-	}
-	runner->run(&action.program, OCF_REASON, &end, text, runner->userdata);
-	if (!text[0])
-		(void)snprintf(text, EVENT_TEXT_SIZE, "%s", ocf_explain(&end, buf));
-	return judge(&end);
 }
 
 const struct resource_type resource_ocf = {
@@ -350,7 +307,6 @@ const struct resource_type resource_ocf = {
 	.kill = resources_end_program,
 	.look = look,
 	.judge = judge,
-	.looks = looks,
-	.look_now = look_now,
+	.asked = true,
 	.explain = ocf_explain,
 };

@@ -33,6 +33,10 @@ void resources_say(struct resources *resources, uint16_t number, enum event_id i
 /* As resource_type.judge, for programs that end as include/disk.h says. */
 enum resource_found resources_judge_disk(const struct proc_end *end);
 
+/* Of holdfast-volume; made as environments are. `context` NULL: a look while it is online. */
+char **volume_arguments(const struct resource_config *r, const char *action,
+			const struct config *config, const struct exec_context *context);
+
 /* Programs that use DRBD, of which `folder` has the configuration: it may need Pacemaker. */
 void resource_check_drbd(const struct config *config, const char *folder,
 			 struct config_report *report);

@@ -11,9 +11,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#define LOOK_S	   10
-#define LOOK_LIMIT 20
-
 /* clang-format off */
 static const struct config_key keys[] = {
 	{KEY("volume", volume), AT(resource_config, volume), .required = true,
@@ -41,9 +38,8 @@ static bool lets_go(const struct resource_config *)
 	return true;
 }
 
-/* Arguments are made as environments are. `context` NULL: a look while it is online. */
-static char **make_arguments(const struct resource_config *r, const char *action,
-			     const struct config *config, const struct exec_context *context)
+char **volume_arguments(const struct resource_config *r, const char *action,
+			const struct config *config, const struct exec_context *context)
 {
 	const struct volume_config *volume = &config->volumes[r->volume];
 	struct env_builder b = env_begin(NULL);
@@ -67,8 +63,8 @@ static char **make_arguments(const struct resource_config *r, const char *action
 
 static int act(const struct resource_order *order, const char *action)
 {
-	char **argv = make_arguments(order->config, action,
-				     resources_host(order->resources)->config, &order->context);
+	char **argv = volume_arguments(order->config, action,
+				       resources_host(order->resources)->config, &order->context);
 	char **env = exec_env_new(&order->context);
 	struct proc_program program = {.argv = argv, .env = env, .mark = DISK_REASON, .says = true};
 	int r = argv ? resources_run_program(order, &program) : -ENOENT;
@@ -88,32 +84,6 @@ static int look(const struct resource_order *order)
 	return act(order, "find");
 }
 
-/* ---- while it is online ---- */
-
-static int looks(const struct resource_config *,
-		 struct resource_look ret[static RESOURCE_LOOKS_MAX], char[static EVENT_TEXT_SIZE])
-{
-	ret[0] = (struct resource_look){.interval_s = LOOK_S, .timeout_s = LOOK_LIMIT};
-	return 1;
-}
-
-static enum resource_found look_now(const struct resource_config *r, const struct resource_look *,
-				    const struct resource_runner *runner,
-				    char text[static EVENT_TEXT_SIZE])
-{
-	char **argv = make_arguments(r, "look", runner->config, NULL);
-	struct proc_program program = {.argv = argv};
-	struct proc_end end = {.how = PROC_NOT_RUN};
-
-	if (argv)
-		runner->run(&program, DISK_REASON, &end, text, runner->userdata);
-	(void)exec_env_free(argv);
-	if (!text[0])
-		(void)snprintf(text, EVENT_TEXT_SIZE, "%s",
-			       argv ? end.text : VOLUME_PROGRAM " is not installed");
-	return resources_judge_disk(&end);
-}
-
 const struct resource_type resource_volume = {
 	.name = "volume",
 	.keys = keys,
@@ -124,6 +94,5 @@ const struct resource_type resource_volume = {
 	.kill = resources_end_program,
 	.look = look,
 	.judge = resources_judge_disk,
-	.looks = looks,
-	.look_now = look_now,
+	.asked = true,
 };

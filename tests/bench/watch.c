@@ -37,7 +37,15 @@ static enum resource_found look_now(const struct resource_config *resource,
 	return proc_is_good(&end) ? RESOURCE_RUNS : RESOURCE_GONE;
 }
 
-static const struct resource_type toy = {.name = "toy", .looks = looks, .look_now = look_now};
+static const struct resource_type toy = {.name = "toy", .asked = true};
+
+/* In the place of resource/looks.c. */
+const struct resource_watcher *resource_watcher(const struct resource_type *)
+{
+	static const struct resource_watcher watcher = {looks, look_now};
+
+	return &watcher;
+}
 
 struct spent {
 	double ours, agents; /* seconds; of what was reaped: those are the programs */

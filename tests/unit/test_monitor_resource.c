@@ -57,7 +57,15 @@ static enum resource_found toy_look(const struct resource_config *resource,
 	return proc_is_good(&end) ? RESOURCE_RUNS : RESOURCE_GONE;
 }
 
-static const struct resource_type toy = {.name = "toy", .looks = toy_looks, .look_now = toy_look};
+static const struct resource_type toy = {.name = "toy", .asked = true};
+
+/* In the place of resource/looks.c. */
+const struct resource_watcher *resource_watcher(const struct resource_type *)
+{
+	static const struct resource_watcher watcher = {toy_looks, toy_look};
+
+	return &watcher;
+}
 
 /* Resource 1 of 2, beside a monitor: so it is check 2. */
 #define CHECK 2

@@ -234,3 +234,11 @@ TEST(inspect)
 	assert_int_equal(report.n, 3);
 	(void)config_free(config);
 }
+
+/* The monitor process asks without a second thought. */
+TEST(types_that_are_asked_have_a_watcher)
+{
+	for (size_t i = 0; resource_types[i]; i++)
+		assert_int_equal(resource_watcher(resource_types[i]) != NULL,
+				 resource_types[i]->asked);
+}
