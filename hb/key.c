@@ -7,7 +7,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <nettle/base16.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,11 +14,6 @@
 
 #define KEY_FILE_MAX 4096
 #define KEY_DIGITS   (2 * HB_KEY_BYTES)
-
-static const char HEADER[] =
-	"# Holdfast cluster key: the same file on every node, mode 0600. It proves that a\n"
-	"# heartbeat comes from a member; whoever has it can forge them. With two keys both\n"
-	"# are accepted, and the first one is used once every node has it.\n";
 
 /* What a function needs to say where it failed. */
 struct place {
@@ -171,58 +165,4 @@ int hb_keys_load(const char *path, struct hb_keys *ret, char error[HB_ERROR_SIZE
 	if (n > KEY_FILE_MAX)
 		return fail_path(error, path, "over 4096 bytes", r);
 	return r < 0 ? say_why(error, HB_ERROR_SIZE, r, "%.100s: %.140s", path, detail) : 0;
-}
-
-/* A new file gets its name when it is whole, and only if there is none yet. */
-static int put_first(const char *path, const char *text, size_t n)
-{
-	char fresh[PATH_MAX];
-	int r;
-
-	if (snprintf(fresh, sizeof fresh, "%s.first", path) >= (int)sizeof fresh)
-		return -ENAMETOOLONG;
-	r = file_put(fresh, text, n, NULL);
-	if (r >= 0 && link(fresh, path) < 0)
-		r = -errno;
-	(void)unlink(fresh); /* left over at worst; mode 0600 like the key itself */
-	return r < 0 ? r : file_sync_folder(path);
-}
-
-static int write_keys(const char *path, const struct hb_keys *keys, bool replace)
-{
-	char text[sizeof HEADER + HB_KEYS_MAX * (KEY_DIGITS + 1)], *end = stpcpy(text, HEADER);
-	size_t n;
-	int r;
-
-	for (size_t i = 0; i < keys->n; i++) {
-		base16_encode_update(end, HB_KEY_BYTES, keys->key[i]);
-		end = stpcpy(end + KEY_DIGITS, "\n");
-	}
-	n = (size_t)(end - text);
-	r = replace ? file_put(path, text, n, NULL) : put_first(path, text, n);
-	explicit_bzero(text, sizeof text);
-	return r;
-}
-
-int hb_keys_generate(const char *path, bool rotate, char error[HB_ERROR_SIZE])
-{
-	struct hb_keys old = {}, keys = {.n = 1};
-	int r;
-
-	if (rotate) {
-		r = hb_keys_load(path, &old, error);
-		if (r < 0)
-			return r;
-		keys.n = 2;
-		memcpy(keys.key[1], old.key[0], HB_KEY_BYTES);
-		hb_keys_wipe(&old);
-	}
-	r = getentropy(keys.key[0], HB_KEY_BYTES) < 0 ? -errno : write_keys(path, &keys, rotate);
-	hb_keys_wipe(&keys);
-	if (r == -EEXIST)
-		(void)snprintf(error, HB_ERROR_SIZE,
-			       "%s exists. To add a new key to it: holdfast keygen --rotate", path);
-	else if (r < 0)
-		fail_path(error, path, "cannot write the key file", r);
-	return r;
 }
