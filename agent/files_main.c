@@ -25,13 +25,6 @@
 
 /* ---- the shared memory ---- */
 
-static int read_text(char **ret, size_t *ret_n)
-{
-	if (lseek(STDIN_FILENO, 0, SEEK_SET) < 0)
-		return -errno;
-	return file_read_all(STDIN_FILENO, TEXT_MAX, ret, ret_n);
-}
-
 /* Puts the answer in the place of the text. */
 static int answer(const char *text, size_t n)
 {
@@ -57,6 +50,14 @@ static int fail(const char *format, ...)
 static int join(char out[PATH_MAX], const char *directory, const char *name)
 {
 	return snprintf(out, PATH_MAX, "%s/%s", directory, name) >= PATH_MAX ? -ENAMETOOLONG : 0;
+}
+
+static int put(const char *directory, const char *name, const char *text)
+{
+	char path[PATH_MAX];
+	int r = join(path, directory, name);
+
+	return r < 0 ? r : file_put(path, text, strlen(text), NULL);
 }
 
 /* ---- keep, forget ---- */
@@ -132,24 +133,18 @@ static char *look_around(const char *text, unsigned int deciders)
 	return fclose(out) == 0 ? found : NULL;
 }
 
-static int keep(char *const *args)
+static int keep(char *const *args, char *text)
 {
-	_cleanup_free_ char *text = NULL, *found = NULL;
-	char path[PATH_MAX];
-	size_t n = 0;
-	int r = read_text(&text, &n);
+	_cleanup_free_ char *found = NULL;
+	int r = put(args[0], CONFIG_PENDING, text);
 
-	if (r >= 0)
-		r = join(path, args[0], CONFIG_PENDING);
-	if (r >= 0)
-		r = file_put(path, text, n, NULL);
 	if (r < 0)
 		return fail("cannot write %s in %s: %s", CONFIG_PENDING, args[0], strerror(-r));
 	found = look_around(text, (unsigned int)strtoul(args[1], NULL, 10));
 	return found && answer(found, strlen(found)) >= 0 ? 0 : fail("no memory");
 }
 
-static int forget(char *const *args)
+static int forget(char *const *args, char *)
 {
 	char path[PATH_MAX];
 
@@ -160,16 +155,15 @@ static int forget(char *const *args)
 	return answer("", 0) < 0;
 }
 
-static int hash_file(char *const *args)
+static int hash_file(char *const *args, char *text)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-	_cleanup_free_ char *text = NULL, *file = NULL, *joined = NULL;
+	_cleanup_free_ char *file = NULL, *joined = NULL;
 	struct config *config = NULL;
 	char hash[24];
 	size_t n = 0;
 
-	if (report && read_text(&text, &n) >= 0 &&
-	    file_load(args[0], TEXT_MAX, &file, &n, &(mode_t){0}) >= 0)
+	if (report && file_load(args[0], TEXT_MAX, &file, &n, &(mode_t){0}) >= 0)
 		joined = config_join(file, text);
 	if (!joined || config_load_text(args[0], joined, &config, report) < 0)
 		return fail("%s has errors", args[0]);
@@ -178,13 +172,13 @@ static int hash_file(char *const *args)
 	return answer(hash, strlen(hash)) < 0;
 }
 
-static int find_missing(char *const *)
+static int find_missing(char *const *, char *text)
 {
-	_cleanup_free_ char *text = NULL, *found = NULL;
+	_cleanup_free_ char *found = NULL;
 	size_t n = 0;
-	FILE *out;
+	FILE *out = open_memstream(&found, &n);
 
-	if (read_text(&text, &n) < 0 || !(out = open_memstream(&found, &n)))
+	if (!out)
 		return fail("no memory");
 	missing_find(text, out);
 	return fclose(out) == 0 && answer(found, n) >= 0 ? 0 : fail("no memory");
@@ -194,22 +188,21 @@ static int find_missing(char *const *)
 
 static int write_applied(char *const *args)
 {
-	char path[PATH_MAX], text[256];
-	int r = join(path, args[0], CONFIG_APPLIED);
+	char text[256];
 
 	(void)snprintf(text, sizeof text, "generation %s\nhash %s\nwall_us %s\n", args[2], args[3],
 		       args[4]);
-	return r < 0 ? r : file_put(path, text, strlen(text), NULL);
+	return put(args[0], CONFIG_APPLIED, text);
 }
 
 /* What agents write is kept here as well: it must not be lost with a file that people replace. */
 static int write_managed(const char *directory, const char *text)
 {
 	_cleanup_free_ char *managed = config_join("", text);
-	char path[PATH_MAX];
-	int r = managed ? join(path, directory, CONFIG_MANAGED_FILE) : -ENOMEM;
 
-	return r < 0 || !*managed ? r : file_put(path, managed, strlen(managed), NULL);
+	if (!managed)
+		return -ENOMEM;
+	return *managed ? put(directory, CONFIG_MANAGED_FILE, managed) : 0;
 }
 
 /* The file at `path` with the part of `text` that agents write. Somebody may have changed the rest
@@ -226,13 +219,12 @@ static char *beside_people(const char *path, const char *text)
 
 /* What was applied is written first: with a new file and without it the text would look as if
  * somebody had changed it by hand. */
-static int put_in_place(char *const *args, bool managed)
+static int put_in_place(char *const *args, const char *text, bool managed)
 {
-	_cleanup_free_ char *text = NULL, *whole = NULL;
-	size_t n = 0;
-	int r = read_text(&text, &n);
+	_cleanup_free_ char *whole = NULL;
+	int r;
 
-	if (r < 0 || n == 0)
+	if (!*text)
 		return fail("there is no text");
 	whole = managed ? beside_people(args[1], text) : strdup(text);
 	if (!whole)
@@ -243,17 +235,17 @@ static int put_in_place(char *const *args, bool managed)
 	if (r < 0)
 		return fail("cannot write %s in %s: %s", CONFIG_APPLIED, args[0], strerror(-r));
 	r = file_replace(args[1], whole, strlen(whole));
-	return r < 0 ? fail("cannot write %s: %s", args[1], strerror(-r)) : forget(args);
+	return r < 0 ? fail("cannot write %s: %s", args[1], strerror(-r)) : forget(args, NULL);
 }
 
-static int install(char *const *args)
+static int install(char *const *args, char *text)
 {
-	return put_in_place(args, false);
+	return put_in_place(args, text, false);
 }
 
-static int change(char *const *args)
+static int change(char *const *args, char *text)
 {
-	return put_in_place(args, true);
+	return put_in_place(args, text, true);
 }
 
 /* ---- fetch ---- */
@@ -303,7 +295,7 @@ static int fetch_all(struct ctl_client *client, const char *hash, FILE *out)
 	return r;
 }
 
-static int fetch(char *const *args)
+static int fetch(char *const *args, char *)
 {
 	_cleanup_(cleanup_client) struct ctl_client *client = NULL;
 	char error[CTL_HOST_ERROR_SIZE] = "";
@@ -329,14 +321,10 @@ static int fetch(char *const *args)
 
 /* ---- steps ---- */
 
-static int take_steps(char *const *args)
+static int take_steps(char *const *args, char *text)
 {
-	_cleanup_free_ char *text = NULL;
 	char why[STEPS_WHY] = "";
-	size_t n = 0;
 
-	if (read_text(&text, &n) < 0)
-		return fail("no memory");
 	if (steps_run(args[0], strcmp(args[1], "part") == 0, text, why) < 0)
 		return fail("%s", why);
 	return answer("", 0) < 0;
@@ -349,14 +337,19 @@ int files_main(int argc, char **argv)
 	static const struct {
 		const char *verb;
 		size_t n;
-		int (*run)(char *const *args);
+		int (*run)(char *const *args, char *text);
 	} verbs[] = {{"keep", 2, keep},	       {"forget", 1, forget}, {"install", 5, install},
 		     {"hash", 1, hash_file},   {"fetch", 3, fetch},   {"missing", 0, find_missing},
 		     {"steps", 2, take_steps}, {"change", 5, change}};
+	_cleanup_free_ char *text = NULL;
+	size_t n;
 
+	if (lseek(STDIN_FILENO, 0, SEEK_SET) < 0 ||
+	    file_read_all(STDIN_FILENO, TEXT_MAX, &text, &n) < 0)
+		return fail("no memory");
 	for (size_t i = 0; argc > 1 && i < sizeof verbs / sizeof *verbs; i++)
 		if (strcmp(argv[1], verbs[i].verb) == 0 && (size_t)argc - 2 == verbs[i].n)
-			return verbs[i].run(argv + 2);
+			return verbs[i].run(argv + 2, text);
 	(void)fail("there is no such work on files");
 	return 64;
 }

@@ -153,35 +153,15 @@ int files_run(struct files *files, const struct files_job *job)
 
 /* ---- ends ---- */
 
-/* What the job left in the shared memory; allocated, terminated. */
-static char *read_answer(int fd, size_t *ret_n)
-{
-	char *text = malloc(ANSWER_MAX + 1);
-	size_t n = 0;
-	ssize_t r = 1;
-
-	while (text && n < ANSWER_MAX && r > 0) {
-		r = pread(fd, text + n, ANSWER_MAX - n, (off_t)n);
-		if (r < 0 && errno == EINTR)
-			r = 1;
-		else if (r > 0)
-			n += (size_t)r;
-	}
-	if (text)
-		text[n] = '\0';
-	*ret_n = n;
-	return text;
-}
-
 static void lane_ended(struct lane *lane, const struct proc_end *end)
 {
 	const char *text = end->cut ? "it took too long" : end->text;
 	_cleanup_free_ char *answer = NULL;
 	bool ok = proc_is_good(end);
+	int memory = lane->job[0].memory;
 	size_t n = 0;
 
-	answer = read_answer(lane->job[0].memory, &n);
-	if (!answer)
+	if (lseek(memory, 0, SEEK_SET) < 0 || file_read_all(memory, ANSWER_MAX, &answer, &n) < 0)
 		finish(lane, false, "no memory", 9);
 	else if (ok || (n > 0 && !end->cut))
 		finish(lane, ok, answer, n); /* a failed one wrote down why */
