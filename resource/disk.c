@@ -299,10 +299,8 @@ char **disk_arguments(const struct resource_config *r, const char *action,
 	return env_end(&b);
 }
 
-static int act(const struct resource_order *order, const char *action)
+int resources_run_disk(const struct resource_order *order, char **argv)
 {
-	char **argv = disk_arguments(order->config, action,
-				     resources_host(order->resources)->config, order);
 	char **env = exec_env_new(&order->context);
 	struct proc_program program = {.argv = argv, .env = env, .mark = DISK_REASON, .says = true};
 	int r = argv ? resources_run_program(order, &program) : -ENOENT;
@@ -310,6 +308,13 @@ static int act(const struct resource_order *order, const char *action)
 	(void)exec_env_free(env);
 	(void)exec_env_free(argv);
 	return r;
+}
+
+static int act(const struct resource_order *order, const char *action)
+{
+	const struct config *config = resources_host(order->resources)->config;
+
+	return resources_run_disk(order, disk_arguments(order->config, action, config, order));
 }
 
 static int run(const struct resource_order *order)

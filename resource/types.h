@@ -30,7 +30,9 @@ void resources_look_again(struct resources *resources, uint16_t index);
 void resources_say(struct resources *resources, uint16_t number, enum event_id id,
 		   const char *text);
 
-/* As resource_type.judge, for programs that end as include/disk.h says. */
+/* As resource_type.run and .judge, for programs that end as include/disk.h says. `argv` is freed;
+ * NULL: the program is missing. */
+_must_check_ int resources_run_disk(const struct resource_order *order, char **argv);
 enum resource_found resources_judge_disk(const struct proc_end *end);
 
 /* Of holdfast-volume; made as environments are. `context` NULL: a look while it is online. */

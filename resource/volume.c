@@ -63,15 +63,10 @@ char **volume_arguments(const struct resource_config *r, const char *action,
 
 static int act(const struct resource_order *order, const char *action)
 {
-	char **argv = volume_arguments(order->config, action,
-				       resources_host(order->resources)->config, &order->context);
-	char **env = exec_env_new(&order->context);
-	struct proc_program program = {.argv = argv, .env = env, .mark = DISK_REASON, .says = true};
-	int r = argv ? resources_run_program(order, &program) : -ENOENT;
+	const struct config *config = resources_host(order->resources)->config;
 
-	(void)exec_env_free(env);
-	(void)exec_env_free(argv);
-	return r;
+	return resources_run_disk(order,
+				  volume_arguments(order->config, action, config, &order->context));
 }
 
 static int run(const struct resource_order *order)
