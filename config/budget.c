@@ -311,6 +311,26 @@ static void print_half(const struct config *config, FILE *out)
 		format_time_span(text, times.held_us));
 }
 
+static void print_sites(const struct config *config, FILE *out)
+{
+	const struct own_site_config *site = &config->site;
+	char a[DURATION_STRLEN], b[DURATION_STRLEN];
+
+	if (!site->address || !site->etcd)
+		return;
+	(void)fprintf(out,
+		      "  this site stays active for %s after etcd and the other site have last "
+		      "answered; another one can follow after %s\n",
+		      format_duration(a, site->lease_us),
+		      format_time_span(b, config_site_wait_us(config)));
+	if (!site->failover_manual)
+		(void)fprintf(
+			out,
+			"  if a site is lost, the groups of the active site start at the other "
+			"one within %s\n",
+			format_time_span(a, site->failover_after_us + site->lease_us));
+}
+
 static void print_waits(const struct config *config, FILE *out)
 {
 	const struct timing_config *t = &config->timing;
@@ -342,7 +362,7 @@ static void print_waits(const struct config *config, FILE *out)
 	if (config_has_arbiter(config))
 		print_alone(config, out);
 	print_half(config, out);
-	config_print_site_times(config, out);
+	print_sites(config, out);
 	if (check_ms)
 		(void)fprintf(
 			out,

@@ -134,7 +134,6 @@ void config_check_watchdog(const struct config *config, struct config_report *re
 /* Volumes, and the resources that use them; needs groups. */
 void config_check_sites(const struct config *config, struct config_report *report);
 void config_site_to_core(const struct config *config, struct core_config *ret);
-void config_print_site_times(const struct config *config, FILE *out);
 void config_check_volumes(const struct config *config, struct config_report *report);
 /* What types of values have to say (config_type.check; `here`: check_here). */
 void config_check_fields(const struct config *config, enum config_section section, bool here,

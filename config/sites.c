@@ -149,25 +149,3 @@ void config_check_sites(const struct config *config, struct config_report *repor
 				"(holdfast site promote)");
 	}
 }
-
-/* ---- for people ---- */
-
-void config_print_site_times(const struct config *config, FILE *out)
-{
-	const struct own_site_config *site = &config->site;
-	char a[DURATION_STRLEN], b[DURATION_STRLEN];
-
-	if (!site->address || !site->etcd)
-		return;
-	(void)fprintf(out,
-		      "  this site stays active for %s after etcd and the other site have last "
-		      "answered; another one can follow after %s\n",
-		      format_duration(a, site->lease_us),
-		      format_time_span(b, config_site_wait_us(config)));
-	if (!site->failover_manual)
-		(void)fprintf(
-			out,
-			"  if a site is lost, the groups of the active site start at the other "
-			"one within %s\n",
-			format_time_span(a, site->failover_after_us + site->lease_us));
-}

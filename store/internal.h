@@ -176,6 +176,20 @@ _must_check_ int ring_file_write(const struct store_io *io, const struct ring_ba
 
 /* ---- records in memory ---- */
 
+/* The beginning of the file in memory that has the records. */
+struct event_ring {
+	uint64_t record_size; /* another one: of another build */
+	uint64_t capacity;
+	uint64_t next;	/* index of the next record; that of the oldest one is being written over */
+	uint32_t calls; /* of those who wait for records: a futex */
+	struct event_record items[];
+};
+
+static inline size_t ring_size(uint64_t capacity)
+{
+	return sizeof(struct event_ring) + capacity * sizeof(struct event_record);
+}
+
 struct event_memory {
 	uint32_t capacity, n_blocks;
 	uint64_t first, next;	 /* indexes of its records: from first to next - 1, oldest first */
