@@ -2,7 +2,6 @@
 #include "agent/stage.h"
 
 #include "util/clock.h"
-#include "util/log.h"
 #include "util/parse.h"
 
 #include <errno.h>
@@ -70,11 +69,8 @@ int stage_new(struct host *host, struct monitors **ret)
 		.died = on_died,
 		.userdata = host,
 	};
-	int r = monitor_new(&config, ret);
 
-	if (r < 0)
-		log_err("cannot start the monitor process: %s", strerror(-r));
-	return r;
+	return monitor_new(&config, ret);
 }
 
 /* ---- programs ---- */

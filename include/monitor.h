@@ -61,7 +61,7 @@ struct monitors_config {
 
 #define MONITOR_VERDICTS_MAX 64
 
-/* Starts the process. */
+/* Starts the process; died() says if that fails. -ENOMEM. */
 _must_check_ int monitor_new(const struct monitors_config *config, struct monitors **ret);
 /* Ends the process in good order (it may take a moment more); no verdict follows. The loop must not
  * run again until `jobs` is freed. */

@@ -350,14 +350,17 @@ static int start(struct monitors *m, ha_time now)
 	return 0;
 }
 
-/* There is something to check. */
-static bool is_needed(const struct config *config)
+/* If there is something to check. After a failure the loop tries again, and says why not. */
+static void start_if_needed(struct monitors *m)
 {
+	const struct config *config = m->config.config;
 	bool needed = config->n_monitors > 0;
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		needed |= config->resources[i].type && config->resources[i].type->asked;
-	return needed;
+	m->start_at = HA_TIME_NEVER;
+	if (needed && start(m, clock_boot()) < 0)
+		m->start_at = HA_TIME_ZERO;
 }
 
 int monitor_new(const struct monitors_config *config, struct monitors **ret)
@@ -370,15 +373,12 @@ int monitor_new(const struct monitors_config *config, struct monitors **ret)
 	m->socket = -1;
 	m->n = monitor_count(config->config);
 	m->ratio = 1;
-	m->start_at = HA_TIME_NEVER;
 	m->ordered = calloc(m->n + 1U, sizeof *m->ordered);
 	if (!m->ordered) {
 		free(m);
 		return -ENOMEM;
 	}
-	/* If it fails, the loop tries again and says so: that is no reason for an agent to end. */
-	if (is_needed(config->config) && start(m, clock_boot()) < 0)
-		m->start_at = HA_TIME_ZERO;
+	start_if_needed(m);
 	*ret = m;
 	return 0;
 }
@@ -419,7 +419,6 @@ static const struct ordered *find_ordered(const struct monitors *m, const struct
 int monitor_reconfigure(struct monitors *monitors, const struct config *config, const char *text)
 {
 	struct ordered *ordered = calloc(monitor_count(config) + 1U, sizeof *ordered);
-	ha_time now = clock_boot();
 
 	if (!ordered)
 		return -ENOMEM;
@@ -438,8 +437,6 @@ int monitor_reconfigure(struct monitors *monitors, const struct config *config, 
 	monitors->config.config = config;
 	monitors->config.text = text;
 	begin_anew(monitors);
-	monitors->start_at = HA_TIME_NEVER;
-	if (is_needed(config) && start(monitors, now) < 0)
-		died(monitors, "the monitor process cannot be started", now);
+	start_if_needed(monitors);
 	return 0;
 }
