@@ -104,9 +104,8 @@ static void on_end(uint32_t job, const struct proc_end *end, void *userdata)
 		return; /* one that was let go */
 	(void)snprintf(text, sizeof text, "the monitor process has ended (%.60s)",
 		       end->text[0] ? end->text : "exit status 0");
-	if (end->how == PROC_NOT_RUN)
-		m->unsent =
-			true; /* its orders may not have arrived: first waits are still to come */
+	/* Its orders may not have arrived: then first waits are still to come. */
+	m->unsent |= end->how == PROC_NOT_RUN;
 	let_go(m);
 	died(m, end->how == PROC_NOT_RUN ? end->text : text, clock_boot());
 	m->config.settled(m->config.userdata);

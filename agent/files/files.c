@@ -163,7 +163,7 @@ static void lane_ended(struct lane *lane, const struct proc_end *end)
 
 	if (lseek(memory, 0, SEEK_SET) < 0 || file_read_all(memory, ANSWER_MAX, &answer, &n) < 0)
 		finish(lane, false, "no memory", 9);
-	else if (ok || (n > 0 && !end->cut))
+	else if (ok || (n > 0 && end->how == PROC_EXITED && !end->cut))
 		finish(lane, ok, answer, n); /* a failed one wrote down why */
 	else
 		finish(lane, false, text, strlen(text));

@@ -62,6 +62,10 @@ def work_missing(tag):
         c.wait('it to be said', lambda: any('cannot run holdfast-work: No such file' in str(e) for e in c.events('n1', 'monitors-died')))
         refused = c.run_in('n1', f'{c.dir}/bin/holdfastd', '--hand-over', '--config', f'{c.dir}/n1/conf', check=False)
         check(refused.returncode == 75 and 'holdfast-work is missing' in refused.stderr, f'{refused}')
+        with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+            f.write(c.config_text('n2').replace('"own"', '"renamed"'))
+        refused = c.cli('n2', 'config', 'apply', f'{c.dir}/new.conf', '--yes', check=False)
+        check(refused.returncode and 'cannot run holdfast-work' in refused.stdout + refused.stderr, f'{refused}')
         shutil.copy(f'{BIN}/holdfast-work', f'{c.dir}/new')
         os.rename(f'{c.dir}/new', f'{c.dir}/bin/holdfast-work')
         c.wait('the next try', lambda: (c.monitor('n1', 'probe')['statistics'] or {}).get('checks'), limit=60)
