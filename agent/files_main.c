@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The other side of files.c, in holdfast-work: a process that may wait for disks and other nodes. */
+/* The other side of files.c, in holdfast-work: it may wait for disks and other nodes. */
 #include "agent/files/files.h"
 
 #include "include/config.h"

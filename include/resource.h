@@ -185,8 +185,8 @@ static inline bool resource_is_isolated(const struct resource_config *resource)
 
 /* How a resource is asked while it is online, in a process that may wait (monitor/resource.c). */
 struct resource_watcher {
-	/* How to look at it, and how many ways there are, the quickest first; 0 or -errno: it cannot
-	 * be watched, `why` says why not. */
+	/* How to look at it, and how many ways there are, the quickest first; 0 or -errno: it
+	 * cannot be watched, `why` says why not. */
 	int (*looks)(const struct resource_config *resource,
 		     struct resource_look ret[static RESOURCE_LOOKS_MAX],
 		     char why[static EVENT_TEXT_SIZE]);

@@ -325,7 +325,8 @@ static int run(struct monitors *m)
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
 		return -errno;
 	m->socket = fds[0];
-	program.output = theirs = fds[1];
+	theirs = fds[1];
+	program.output = theirs;
 	return proc_job_run(m->config.jobs, &program, on_end, m);
 }
 

@@ -18,6 +18,7 @@ $(STORIES:%=$(B)/obj/tests/unit/%.o): %.o: %.c | cmocka
 	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
 $(B)/test/test_%: $(B)/obj/tests/unit/test_%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
 	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS) $(CURL_LIBS) $(PQ_LIBS))
+$(B)/test/test_monitor: | $(B)/bin/holdfast-work
 check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(needs) check
 	$(Q)BUILD=$(B) JOBS=$(or $(JOBS),6) tests/unit/run $(UNIT_TESTS)

@@ -16,7 +16,8 @@ SHUTDOWN, AT_ONCE = 0x8004587d, 2  # of ext4: every later read fails
 def cluster(tag):
     def monitors(c):
         return [script('own', [f'{c.dir}/svc', 'sapp', 'look'], 'target = "sapp"; restarts = 0; failovers = "nodes";'),
-                script('probe', [f'{c.dir}/svc', 'node', 'look'], 'nodes = [ "n1" ]; recovery = "none";')]
+                script('probe', [f'{c.dir}/svc', 'node', 'look'], 'nodes = [ "n1" ]; recovery = "none";'),
+                script('idle', ['/bin/true'], 'nodes = [ "n2" ]; recovery = "none";')]
     return Services(lambda c: [group('app', [c.service('sapp')])], monitors=monitors, tag=tag)
 
 
@@ -85,10 +86,11 @@ def work_replaced(tag):
             kill(c, name)
             still_checks(c)
         deaths = len(c.events('n1', 'monitors-died'))
-        c.apply(c.config_text('n1').replace('"own"', '"renamed"'))  # the monitors get other numbers
+        c.apply(c.config_text('n1').replace('"own"', '"renamed"').replace('"idle"', '"n2-only"'))  # the monitors get other numbers
         c.wait_monitor('n1', 'renamed', 'Normal', 'n1')
         still_checks(c)
         check(len(c.events('n1', 'monitors-died')) == deaths, 'the change has cost a process')
+        c.wait_monitor('n2', 'n2-only', 'Normal', 'n2')  # which has written the text anew, with its own paths
         check(orders(c) == told, f'the service was touched: {orders(c)}')
         return 'checks go on after two kills and a new configuration'
 

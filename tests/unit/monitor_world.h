@@ -162,18 +162,24 @@ static inline struct monitor_config *add_script(struct monitor_world *w, const c
 	return m;
 }
 
-static inline void start_monitors(struct monitor_world *w)
+static inline void start_with(struct monitor_world *w, const char *text)
 {
 	const struct monitors_config config = {.event = w->event,
-					       .jobs = w->jobs = world_jobs(w->event, w->config),
+					       .jobs = w->jobs,
 					       .config = w->config,
-					       .text = "0",
+					       .text = text,
 					       .verdict = world_verdict,
 					       .settled = world_settled,
 					       .died = world_died,
 					       .userdata = w};
 
 	assert_int_equal(monitor_new(&config, &w->monitors), 0);
+}
+
+static inline void start_monitors(struct monitor_world *w)
+{
+	w->jobs = world_jobs(w->event, w->config);
+	start_with(w, "0");
 }
 
 static inline void run_all(struct monitor_world *w)

@@ -2,6 +2,8 @@
 /* The monitor process for real: what it is ordered, what it says, how it lives and ends. */
 #include "monitor_world.h"
 
+#include "agent/work.h"
+
 #include <signal.h>
 
 TEST(retries_and_further_rounds, monitor_world_setup, monitor_world_teardown)
@@ -165,6 +167,91 @@ TEST(process_that_dies_again_and_again, monitor_world_setup, monitor_world_teard
 	w->read = w->n;
 	monitor_dispatch(w->monitors, ha_time_add(clock_boot(), w->again_us));
 	expect_error(w, 0, "test failure");
+}
+
+TEST(process_that_hangs, monitor_world_setup, monitor_world_teardown)
+{
+	struct monitor_world *w = *state;
+	pid_t pid;
+
+	add_script(w, "exit 0");
+	run_all(w);
+	expect_good(w, 0);
+	pid = await_worker(w);
+	assert_int_equal(kill(pid, SIGSTOP), 0);
+	monitor_stats_refresh(w->monitors);
+	monitor_dispatch(w->monitors, ha_time_add(clock_boot(), 61 * USEC_PER_SEC));
+	assert_string_equal(w->death, "the monitor process hung and was killed");
+	monitor_dispatch(w->monitors, ha_time_add(clock_boot(), 62 * USEC_PER_SEC));
+	expect_good(w, 0);
+	for (int i = 0; kill(pid, 0) == 0; i++) {
+		assert_true(i < 6000);
+		world_turn(w, 10000);
+	}
+	assert_int_equal(w->deaths, 1);
+}
+
+/* proc_set_deaf(): what is sent to all processes of the service is for the agent. */
+TEST(process_is_deaf, monitor_world_setup, monitor_world_teardown)
+{
+	struct monitor_world *w = *state;
+
+	add_script(w, "exit 0");
+	run_all(w);
+	expect_good(w, 0);
+	assert_int_equal(kill(await_worker(w), SIGTERM), 0);
+	monitor_order(w->monitors, 0, true, true);
+	expect_error(w, 0, "test failure");
+	assert_int_equal(w->deaths, 0);
+}
+
+/* With the real holdfast-work, whose monitor_main() reads the text. */
+static void begin_with_program(struct monitor_world *w, char *form, uint64_t wrong)
+{
+	static const char text[] =
+		"cluster = { name = \"c\"; };\n"
+		"nodes = ( { name = \"n1\"; links = [ \"10.0.0.1\" ]; } );\n"
+		"monitors = ( { name = \"m\"; type = \"script\"; command = [ \"/bin/true\" ];\n"
+		"  recovery = \"none\"; } );\n";
+	static struct config_report report;
+	const struct proc_resident program = {.argv = {WORK_PROGRAM, form}};
+	struct config *read = NULL;
+
+	assert_int_equal(config_load_text("test", text, &read, &report), 0);
+	w->config->n_monitors = read->n_monitors;
+	w->config->objects_hash = read->objects_hash + wrong;
+	(void)config_free(read);
+	assert_int_equal(proc_jobs_new_resident(w->event, 0, &program, &w->jobs), 0);
+	start_with(w, text);
+	monitor_order(w->monitors, 0, true, false);
+}
+
+static void expect_only_deaths(struct monitor_world *w, const char *text)
+{
+	for (int i = 0; w->again_us == 0; i++) {
+		assert_true(i < 6000);
+		world_turn(w, 10000);
+	}
+	assert_non_null(strstr(w->death, text));
+	assert_int_equal(w->n, 0);
+}
+
+TEST(program, monitor_world_setup, monitor_world_teardown)
+{
+	begin_with_program(*state, work_form, 0);
+	expect_good(*state, 0);
+}
+
+TEST(program_of_another_build, monitor_world_setup, monitor_world_teardown)
+{
+	begin_with_program(*state, "0.0.1-1", 0);
+	expect_only_deaths(*state, "");
+}
+
+TEST(program_that_reads_other_monitors, monitor_world_setup, monitor_world_teardown)
+{
+	begin_with_program(*state, work_form, 1);
+	expect_only_deaths(*state, "the monitor process has ended (exit status 1)");
 }
 
 TEST(another_configuration, monitor_world_setup, monitor_world_teardown)

@@ -222,7 +222,7 @@ TEST(inspect)
 	(void)!mkdir("/run/resource-agents", 0755); /* as at boot, which a container has not had */
 	assert_int_equal(config_load_text("test", text, &config, &report), 0);
 	report = (struct config_report){0};
-	ocf_inspect(config, &report);
+	resource_inspect(config, &report);
 	for (size_t i = 0; i < report.n; i++) {
 		print_message("  %u: %s\n", report.problem[i].line, report.problem[i].text);
 		assert_true(report.problem[i].warning);
