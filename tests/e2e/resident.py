@@ -98,24 +98,22 @@ def work_replaced(tag):
 def work_without_disk(tag):
     """The file system with the programs is gone: checks go on, also in a new process."""
     with cluster(tag) as c:
-        folder = f'{c.dir}/bin'
-        os.mkdir(folder)
-        sh('mkfs.ext4', '-q', f'{c.dir}/image', '64M')
-        sh('mount', '-o', 'loop', f'{c.dir}/image', folder)
-        try:
-            told = begin(c, 'holdfast-work')
-            c.wait_monitor('n1', 'probe', 'Normal', 'n1')
-            with open(f'{folder}/holdfast-work', 'rb') as f:
-                os.fsync(f.fileno())
-                os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
-                fcntl.ioctl(f, SHUTDOWN, struct.pack('I', AT_ONCE))
-            check(sh('sh', '-c', f'{folder}/holdfast-work', check=False).returncode in (126, 127), 'the program can still be started')
-            still_checks(c)
-            kill(c, 'holdfast-monitor')
-            still_checks(c)
-            check(orders(c) == told, f'the service was touched: {orders(c)}')
-        finally:
-            sh('umount', '--lazy', folder)
+        folder, image = f'{c.dir}/bin', f'{c.dir}/image'
+        # Mounted for n1 alone: nodes of other scenarios would inherit the mount, and keep it.
+        mounts = f'mkfs.ext4 -q -d {folder} {image} 64M && mount -o loop {image} {folder} &&'
+        c.own_mounts = lambda node: mounts if node == 'n1' else ''
+        told = begin(c, 'holdfast-work')
+        c.wait_monitor('n1', 'probe', 'Normal', 'n1')
+        program = f'/proc/{c.agents["n1"].pid}/root{folder}/holdfast-work'
+        check(os.stat(program).st_dev != os.stat(folder).st_dev, 'n1 has no disk of its own')
+        with open(program, 'rb') as f:
+            os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            fcntl.ioctl(f, SHUTDOWN, struct.pack('I', AT_ONCE))
+        check(sh('sh', '-c', program, check=False).returncode in (126, 127), 'the program can still be started')
+        still_checks(c)
+        kill(c, 'holdfast-monitor')
+        still_checks(c)
+        check(orders(c) == told, f'the service was touched: {orders(c)}')
         return 'checks go on'
 
 
