@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The other side of files.c: a process of its own, which may wait for disks and other nodes. */
+/* The other side of files.c, in holdfast-work: it may wait for disks and other nodes. */
 #include "agent/files/files.h"
 
 #include "include/config.h"
@@ -10,12 +10,10 @@
 #include "include/resource.h"
 #include "util/clock.h"
 #include "util/file.h"
-#include "util/parse.h"
+#include "util/program.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -25,13 +23,6 @@
 #define REPLY_TIMEOUT_US (10 * USEC_PER_SEC)
 
 /* ---- the shared memory ---- */
-
-static int read_text(char **ret, size_t *ret_n)
-{
-	if (lseek(STDIN_FILENO, 0, SEEK_SET) < 0)
-		return -errno;
-	return file_read_all(STDIN_FILENO, TEXT_MAX, ret, ret_n);
-}
 
 /* Puts the answer in the place of the text. */
 static int answer(const char *text, size_t n)
@@ -60,7 +51,38 @@ static int join(char out[PATH_MAX], const char *directory, const char *name)
 	return snprintf(out, PATH_MAX, "%s/%s", directory, name) >= PATH_MAX ? -ENAMETOOLONG : 0;
 }
 
+static int put(const char *directory, const char *name, const char *text)
+{
+	char path[PATH_MAX];
+	int r = join(path, directory, name);
+
+	return r < 0 ? r : file_put(path, text, strlen(text), NULL);
+}
+
 /* ---- keep, forget ---- */
+
+/* One round that writes nothing, by a process of its own: it ends when there is no more to do. */
+static bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE])
+{
+	const struct etcd_round round = {.kind = ETCD_ROUND, .round = 1};
+	struct etcd_reply reply = {.result = -EPIPE, .text = "the process that asks it has failed"};
+	struct etcd_settings settings = {0};
+	char program[PATH_MAX], *argv[] = {(char[]){ETCD_PROGRAM}, NULL};
+	int fds[2];
+
+	if (!config_partner(config) || program_find(ETCD_PROGRAM, program) < 0 ||
+	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
+		return true; /* nobody asks it either; that is said elsewhere */
+	memset(settings.secret, 1, sizeof settings.secret); /* any will do for this question */
+	if (etcd_send_settings(fds[0], config, &settings) >= 0 &&
+	    send(fds[0], &round, sizeof round, MSG_NOSIGNAL) >= 0 &&
+	    shutdown(fds[0], SHUT_WR) >= 0 && program_complete(argv, fds[1], fds[1], -1) >= 0)
+		(void)!recv(fds[0], &reply, sizeof reply, MSG_DONTWAIT);
+	(void)close(fds[0]);
+	(void)close(fds[1]);
+	(void)snprintf(why, ETCD_TEXT_SIZE, "%.*s", ETCD_TEXT_SIZE - 1, reply.text);
+	return reply.result >= 0;
+}
 
 /* Rule C8: tries arbiters, etcd and quorum disk with the new settings, from this node. */
 static void try_deciders(const struct config *config, unsigned int deciders,
@@ -110,24 +132,18 @@ static char *look_around(const char *text, unsigned int deciders)
 	return fclose(out) == 0 ? found : NULL;
 }
 
-static int keep(char *const *args)
+static int keep(char *const *args, char *text)
 {
-	_cleanup_free_ char *text = NULL, *found = NULL;
-	char path[PATH_MAX];
-	size_t n = 0;
-	int r = read_text(&text, &n);
+	_cleanup_free_ char *found = NULL;
+	int r = put(args[0], CONFIG_PENDING, text);
 
-	if (r >= 0)
-		r = join(path, args[0], CONFIG_PENDING);
-	if (r >= 0)
-		r = file_put(path, text, n, NULL);
 	if (r < 0)
 		return fail("cannot write %s in %s: %s", CONFIG_PENDING, args[0], strerror(-r));
 	found = look_around(text, (unsigned int)strtoul(args[1], NULL, 10));
 	return found && answer(found, strlen(found)) >= 0 ? 0 : fail("no memory");
 }
 
-static int forget(char *const *args)
+static int forget(char *const *args, char *)
 {
 	char path[PATH_MAX];
 
@@ -138,16 +154,15 @@ static int forget(char *const *args)
 	return answer("", 0) < 0;
 }
 
-static int hash_file(char *const *args)
+static int hash_file(char *const *args, char *text)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-	_cleanup_free_ char *text = NULL, *file = NULL, *joined = NULL;
+	_cleanup_free_ char *file = NULL, *joined = NULL;
 	struct config *config = NULL;
 	char hash[24];
 	size_t n = 0;
 
-	if (report && read_text(&text, &n) >= 0 &&
-	    file_load(args[0], TEXT_MAX, &file, &n, &(mode_t){0}) >= 0)
+	if (report && file_load(args[0], TEXT_MAX, &file, &n, &(mode_t){0}) >= 0)
 		joined = config_join(file, text);
 	if (!joined || config_load_text(args[0], joined, &config, report) < 0)
 		return fail("%s has errors", args[0]);
@@ -156,13 +171,13 @@ static int hash_file(char *const *args)
 	return answer(hash, strlen(hash)) < 0;
 }
 
-static int find_missing(char *const *)
+static int find_missing(char *const *, char *text)
 {
-	_cleanup_free_ char *text = NULL, *found = NULL;
+	_cleanup_free_ char *found = NULL;
 	size_t n = 0;
-	FILE *out;
+	FILE *out = open_memstream(&found, &n);
 
-	if (read_text(&text, &n) < 0 || !(out = open_memstream(&found, &n)))
+	if (!out)
 		return fail("no memory");
 	missing_find(text, out);
 	return fclose(out) == 0 && answer(found, n) >= 0 ? 0 : fail("no memory");
@@ -172,22 +187,21 @@ static int find_missing(char *const *)
 
 static int write_applied(char *const *args)
 {
-	char path[PATH_MAX], text[256];
-	int r = join(path, args[0], CONFIG_APPLIED);
+	char text[256];
 
 	(void)snprintf(text, sizeof text, "generation %s\nhash %s\nwall_us %s\n", args[2], args[3],
 		       args[4]);
-	return r < 0 ? r : file_put(path, text, strlen(text), NULL);
+	return put(args[0], CONFIG_APPLIED, text);
 }
 
 /* What agents write is kept here as well: it must not be lost with a file that people replace. */
 static int write_managed(const char *directory, const char *text)
 {
 	_cleanup_free_ char *managed = config_join("", text);
-	char path[PATH_MAX];
-	int r = managed ? join(path, directory, CONFIG_MANAGED_FILE) : -ENOMEM;
 
-	return r < 0 || !*managed ? r : file_put(path, managed, strlen(managed), NULL);
+	if (!managed)
+		return -ENOMEM;
+	return *managed ? put(directory, CONFIG_MANAGED_FILE, managed) : 0;
 }
 
 /* The file at `path` with the part of `text` that agents write. Somebody may have changed the rest
@@ -204,13 +218,12 @@ static char *beside_people(const char *path, const char *text)
 
 /* What was applied is written first: with a new file and without it the text would look as if
  * somebody had changed it by hand. */
-static int put_in_place(char *const *args, bool managed)
+static int put_in_place(char *const *args, const char *text, bool managed)
 {
-	_cleanup_free_ char *text = NULL, *whole = NULL;
-	size_t n = 0;
-	int r = read_text(&text, &n);
+	_cleanup_free_ char *whole = NULL;
+	int r;
 
-	if (r < 0 || n == 0)
+	if (!*text)
 		return fail("there is no text");
 	whole = managed ? beside_people(args[1], text) : strdup(text);
 	if (!whole)
@@ -221,17 +234,17 @@ static int put_in_place(char *const *args, bool managed)
 	if (r < 0)
 		return fail("cannot write %s in %s: %s", CONFIG_APPLIED, args[0], strerror(-r));
 	r = file_replace(args[1], whole, strlen(whole));
-	return r < 0 ? fail("cannot write %s: %s", args[1], strerror(-r)) : forget(args);
+	return r < 0 ? fail("cannot write %s: %s", args[1], strerror(-r)) : forget(args, NULL);
 }
 
-static int install(char *const *args)
+static int install(char *const *args, char *text)
 {
-	return put_in_place(args, false);
+	return put_in_place(args, text, false);
 }
 
-static int change(char *const *args)
+static int change(char *const *args, char *text)
 {
-	return put_in_place(args, true);
+	return put_in_place(args, text, true);
 }
 
 /* ---- fetch ---- */
@@ -281,7 +294,7 @@ static int fetch_all(struct ctl_client *client, const char *hash, FILE *out)
 	return r;
 }
 
-static int fetch(char *const *args)
+static int fetch(char *const *args, char *)
 {
 	_cleanup_(cleanup_client) struct ctl_client *client = NULL;
 	char error[CTL_HOST_ERROR_SIZE] = "";
@@ -312,76 +325,19 @@ int files_main(int argc, char **argv)
 	static const struct {
 		const char *verb;
 		size_t n;
-		int (*run)(char *const *args);
-	} verbs[] = {{"keep", 2, keep},	     {"forget", 1, forget}, {"install", 5, install},
-		     {"hash", 1, hash_file}, {"fetch", 3, fetch},   {"missing", 0, find_missing},
+		int (*run)(char *const *args, char *text);
+	} verbs[] = {{"keep", 2, keep},	       {"forget", 1, forget}, {"install", 5, install},
+		     {"hash", 1, hash_file},   {"fetch", 3, fetch},   {"missing", 0, find_missing},
 		     {"change", 5, change}};
+	_cleanup_free_ char *text = NULL;
+	size_t n;
 
+	if (lseek(STDIN_FILENO, 0, SEEK_SET) < 0 ||
+	    file_read_all(STDIN_FILENO, TEXT_MAX, &text, &n) < 0)
+		return fail("no memory");
 	for (size_t i = 0; argc > 1 && i < sizeof verbs / sizeof *verbs; i++)
 		if (strcmp(argv[1], verbs[i].verb) == 0 && (size_t)argc - 2 == verbs[i].n)
-			return verbs[i].run(argv + 2);
+			return verbs[i].run(argv + 2, text);
 	(void)fail("there is no such work on files");
 	return 64;
-}
-
-/* ---- config.applied ---- */
-
-int files_parse_hash(const char *text, uint64_t *ret)
-{
-	uint64_t hash = 0;
-
-	if (strlen(text) != 16 || text[strspn(text, "0123456789abcdef")] != '\0')
-		return -EINVAL;
-	for (; *text; text++)
-		hash = hash << 4 | (uint64_t)(*text <= '9' ? *text - '0' : *text - 'a' + 10);
-	*ret = hash;
-	return 0;
-}
-
-/* The word behind `key` on the next line. */
-static int take_line(const char **text, const char *key, char *ret, size_t size)
-{
-	size_t n = strcspn(*text, "\n"), k = strlen(key);
-
-	if ((*text)[n] != '\n' || n <= k || strncmp(*text, key, k) != 0 || (*text)[k] != ' ' ||
-	    n - k - 1 >= size)
-		return -EBADMSG;
-	memcpy(ret, *text + k + 1, n - k - 1);
-	ret[n - k - 1] = '\0';
-	*text += n + 1;
-	return 0;
-}
-
-int files_parse_applied(const char *text, struct config_applied *ret)
-{
-	char generation[24], hash[24], wall[24];
-	struct config_applied applied;
-
-	if (take_line(&text, "generation", generation, sizeof generation) < 0 ||
-	    take_line(&text, "hash", hash, sizeof hash) < 0 ||
-	    take_line(&text, "wall_us", wall, sizeof wall) < 0 || *text ||
-	    parse_u64(generation, 0, EPOCH_MAX, &applied.generation) < 0 ||
-	    files_parse_hash(hash, &applied.hash) < 0 ||
-	    parse_u64(wall, 0, UINT64_MAX, &applied.wall_us) < 0)
-		return -EBADMSG;
-	*ret = applied;
-	return 0;
-}
-
-int files_read_applied(const char *directory, struct config_applied *ret)
-{
-	char path[PATH_MAX], text[256];
-	_cleanup_close_ int fd = -1;
-	ssize_t n;
-
-	if (join(path, directory, CONFIG_APPLIED) < 0)
-		return -ENAMETOOLONG;
-	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	n = read(fd, text, sizeof text - 1);
-	if (n < 0)
-		return -errno;
-	text[n] = '\0';
-	return files_parse_applied(text, ret);
 }

@@ -2,7 +2,6 @@
 #include "agent/stage.h"
 
 #include "util/clock.h"
-#include "util/log.h"
 #include "util/parse.h"
 
 #include <errno.h>
@@ -62,17 +61,16 @@ int stage_new(struct host *host, struct monitors **ret)
 	const struct monitors_config config = {
 		.event = host->event,
 		.priority = AGENT_PRIORITY_EXEC,
+		.jobs = host->work,
 		.config = host->config,
+		.text = host->text,
 		.verdict = on_verdict,
 		.settled = on_settled,
 		.died = on_died,
 		.userdata = host,
 	};
-	int r = monitor_new(&config, ret);
 
-	if (r < 0)
-		log_err("cannot start the monitor process: %s", strerror(-r));
-	return r;
+	return monitor_new(&config, ret);
 }
 
 /* ---- programs ---- */

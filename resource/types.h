@@ -10,6 +10,8 @@
 extern const struct resource_type resource_fip, resource_exec, resource_systemd, resource_ocf,
 	resource_disk, resource_volume, resource_connections, resource_postgres;
 
+#define CONNECTIONS_PROGRAM "holdfast-connections"
+
 const struct resource_host *resources_host(const struct resources *resources);
 
 /* What a type keeps (begin()), and the number that a resource keeps while its index changes. */
@@ -28,8 +30,14 @@ void resources_look_again(struct resources *resources, uint16_t index);
 void resources_say(struct resources *resources, uint16_t number, enum event_id id,
 		   const char *text);
 
-/* As resource_type.judge, for programs that end as include/disk.h says. */
+/* As resource_type.run and .judge, for programs that end as include/disk.h says. `argv` is freed;
+ * NULL: the program is missing. */
+_must_check_ int resources_run_disk(const struct resource_order *order, char **argv);
 enum resource_found resources_judge_disk(const struct proc_end *end);
+
+/* Of holdfast-volume; made as environments are. `context` NULL: a look while it is online. */
+char **volume_arguments(const struct resource_config *r, const char *action,
+			const struct config *config, const struct exec_context *context);
 
 /* Programs that use DRBD, of which `folder` has the configuration: it may need Pacemaker. */
 void resource_check_drbd(const struct config *config, const char *folder,

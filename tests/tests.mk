@@ -22,6 +22,7 @@ $(B)/test/test_%: $(B)/obj/tests/unit/test_%.o $(B)/obj/tests/unit/test.o $(TEST
 STAND_INS := test_busy test_ctl_command test_ctl_fence test_manager test_manager_turns replay_site_said
 $(STAND_INS:%=$(B)/test/%): LDFLAGS += -Wl,-z,muldefs
 $(B)/test/test_manager: | $(B)/bin/holdfast-manager
+$(B)/test/test_monitor: | $(B)/bin/holdfast-work
 check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(needs) check
 	$(Q)BUILD=$(B) JOBS=$(or $(JOBS),6) tests/unit/run $(UNIT_TESTS)
@@ -107,7 +108,7 @@ bench-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair beside Patr
 soak: $(PROGRAMS) ## endurance of real agents: make soak [MINUTES=10] [FLAPS=200]
 	$(needs) check
 	$(Q)BUILD=$(B) MINUTES=$(MINUTES) FLAPS=$(FLAPS) tests/e2e/soak
-DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-manager holdfast holdfast-channel $(if $(filter 1,$(KEEP)),holdfast-rest holdfast-tool))
+DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-manager holdfast holdfast-channel $(if $(filter 1,$(KEEP)),holdfast-rest holdfast-tool))
 demo: ##! a cluster on this machine loses a node, and its service moves; KEEP=1 leaves it running, with its page
 	$(needs) demo
 	+$(Q)tests/build $(DEMO)

@@ -2,14 +2,14 @@
 #include "agent/files/files.h"
 
 #include "agent/host.h"
-#include "util/clock.h"
 #include "util/file.h"
+#include "util/parse.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/epoll.h>
-#include <sys/socket.h>
 
 #define JOBS_MAX   8 /* of one lane */
 #define ANSWER_MAX (1024 * 1024 + 4096)
@@ -27,11 +27,6 @@ struct lane {
 	struct waiting job[JOBS_MAX]; /* the first one runs */
 	unsigned int n;
 	uint32_t running; /* 0: none */
-	/* Of a process that stays: */
-	int line; /* it tells its results here, and is given the next job; -1: there is none */
-	sd_event_source *source;
-	ha_time until; /* no job after that */
-	bool idle;     /* it has done all that it was given */
 };
 
 struct files {
@@ -45,21 +40,9 @@ int files_new(struct host *host, struct files **ret)
 	if (!*ret)
 		return -ENOMEM;
 	(*ret)->host = host;
-	for (int i = 0; i < FILES_LANES_; i++) {
+	for (int i = 0; i < FILES_LANES_; i++)
 		(*ret)->lane[i].files = *ret;
-		(*ret)->lane[i].line = -1;
-	}
 	return 0;
-}
-
-/* A process that stays ends when its line is closed, unless it works. */
-static void close_line(struct lane *lane)
-{
-	lane->source = sd_event_source_disable_unref(lane->source);
-	if (lane->line >= 0)
-		(void)close(lane->line);
-	lane->line = -1;
-	lane->idle = false;
 }
 
 static void waiting_free(struct waiting *job)
@@ -75,11 +58,9 @@ struct files *files_free(struct files *files)
 {
 	if (!files)
 		return NULL;
-	for (int i = 0; i < FILES_LANES_; i++) {
-		close_line(&files->lane[i]);
+	for (int i = 0; i < FILES_LANES_; i++)
 		for (unsigned int k = 0; k < files->lane[i].n; k++)
 			waiting_free(&files->lane[i].job[k]);
-	}
 	free(files);
 	return NULL;
 }
@@ -87,66 +68,22 @@ struct files *files_free(struct files *files)
 /* ---- starting ---- */
 
 static void job_done(uint32_t job, const struct proc_end *end, void *userdata);
-static int on_result(sd_event_source *, int fd, uint32_t, void *userdata);
 
-/* *ret_theirs is to be closed once the process has its own. */
-static int open_line(struct lane *lane, int *ret_theirs)
-{
-	int fds[2], r;
-
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds) < 0)
-		return -errno;
-	lane->line = fds[0];
-	*ret_theirs = fds[1];
-	r = sd_event_add_io(lane->files->host->event, &lane->source, lane->line, EPOLLIN, on_result,
-			    lane);
-	if (r >= 0)
-		r = sd_event_source_set_priority(lane->source, AGENT_PRIORITY_STORE);
-	return r < 0 ? r : 0;
-}
-
-static int start_process(struct lane *lane)
+static int run(struct lane *lane)
 {
 	char *argv[FILES_ARGS_MAX + 2] = {(char[]){"files"}};
 	struct files *files = lane->files;
 	const struct waiting *first = &lane->job[0];
-	struct proc_program program = {.name = "files",
-				       .argv = argv,
-				       .here = files_main,
-				       .input = first->memory,
-				       .limit_us = first->limit_us};
-	_cleanup_close_ int theirs = -1;
-	int r = 0;
+	struct proc_program program = {
+		.name = "files", .argv = argv, .input = first->memory, .limit_us = first->limit_us};
+	int r;
 
 	for (size_t i = 0; first->args[i]; i++)
 		argv[1 + i] = first->args[i];
-	close_line(lane);
-	if (lane == &files->lane[FILES_DISK]) {
-		r = open_line(lane, &theirs);
-		program.here = files_stay;
-		program.output = theirs;
-		program.limit_us += FILES_STAY_US;
-		lane->until = ha_time_add(clock_boot(), FILES_STAY_US);
-	}
+	r = proc_job_run(files->host->work, &program, job_done, files);
 	if (r >= 0)
-		r = proc_job_run(files->host->jobs, &program, job_done, files);
-	if (r < 0)
-		close_line(lane);
-	else
 		lane->running = (uint32_t)r;
 	return r;
-}
-
-/* Gives the first job to the process that did the one before, if still there, or to a new one. */
-static int run(struct lane *lane)
-{
-	const struct waiting *first = &lane->job[0];
-
-	if (!lane->idle || ha_time_reached(lane->until, clock_boot()) ||
-	    files_order(lane->line, first->memory, first->args) < 0)
-		return start_process(lane);
-	lane->idle = false;
-	return 0;
 }
 
 /* Takes the first one out and tells what came of it. */
@@ -161,14 +98,9 @@ static void finish(struct lane *lane, bool ok, const char *answer, size_t n)
 	waiting_free(&job);
 }
 
-static bool works(const struct lane *lane)
-{
-	return lane->running && !lane->idle;
-}
-
 static void start_next(struct lane *lane)
 {
-	while (lane->n > 0 && !works(lane)) {
+	while (lane->n > 0 && !lane->running) {
 		int r = run(lane);
 
 		if (r < 0)
@@ -206,7 +138,7 @@ int files_run(struct files *files, const struct files_job *job)
 	r = copy_job(job, &waiting);
 	if (r >= 0) {
 		lane->job[lane->n++] = waiting;
-		if (works(lane) || lane->n > 1)
+		if (lane->running || lane->n > 1)
 			return 0;
 		r = run(lane);
 		if (r >= 0)
@@ -221,81 +153,20 @@ int files_run(struct files *files, const struct files_job *job)
 
 /* ---- ends ---- */
 
-/* What the job left in the shared memory; allocated, terminated. */
-static char *read_answer(int fd, size_t *ret_n)
-{
-	char *text = malloc(ANSWER_MAX + 1);
-	size_t n = 0;
-	ssize_t r = 1;
-
-	while (text && n < ANSWER_MAX && r > 0) {
-		r = pread(fd, text + n, ANSWER_MAX - n, (off_t)n);
-		if (r < 0 && errno == EINTR)
-			r = 1;
-		else if (r > 0)
-			n += (size_t)r;
-	}
-	if (text)
-		text[n] = '\0';
-	*ret_n = n;
-	return text;
-}
-
 static void lane_ended(struct lane *lane, const struct proc_end *end)
 {
 	const char *text = end->cut ? "it took too long" : end->text;
 	_cleanup_free_ char *answer = NULL;
 	bool ok = proc_is_good(end);
+	int memory = lane->job[0].memory;
 	size_t n = 0;
 
-	answer = read_answer(lane->job[0].memory, &n);
-	if (!answer)
+	if (lseek(memory, 0, SEEK_SET) < 0 || file_read_all(memory, ANSWER_MAX, &answer, &n) < 0)
 		finish(lane, false, "no memory", 9);
-	else if (ok || (n > 0 && !end->cut))
+	else if (ok || (n > 0 && end->how == PROC_EXITED && !end->cut))
 		finish(lane, ok, answer, n); /* a failed one wrote down why */
 	else
 		finish(lane, false, text, strlen(text));
-}
-
-/* The exit code that a process that stays has told on its line. False: it has told none. */
-static bool read_result(const struct lane *lane, struct proc_end *ret)
-{
-	int code;
-
-	if (lane->line < 0 || lane->idle ||
-	    recv(lane->line, &code, sizeof code, MSG_DONTWAIT) != sizeof code)
-		return false;
-	*ret = (struct proc_end){.how = PROC_EXITED, .code = code};
-	if (code != 0)
-		(void)snprintf(ret->text, sizeof ret->text, "exit status %d", code);
-	return true;
-}
-
-static int on_result(sd_event_source *source, int, uint32_t, void *userdata)
-{
-	struct lane *lane = userdata;
-	struct proc_end end;
-
-	if (!read_result(lane, &end)) /* job_done() follows */
-		return sd_event_source_set_enabled(source, SD_EVENT_OFF);
-	lane->idle = true;
-	lane_ended(lane, &end);
-	start_next(lane);
-	lane->files->host->turn(lane->files->host);
-	return 0;
-}
-
-static void process_ended(struct lane *lane, const struct proc_end *end)
-{
-	struct proc_end told = *end;
-	/* one that had just gone did not see its next job */
-	bool worked = read_result(lane, &told) ||
-		      (!lane->idle && !(end->how == PROC_EXITED && end->code == FILES_GONE));
-
-	close_line(lane);
-	lane->running = 0;
-	if (worked)
-		lane_ended(lane, &told);
 }
 
 static void job_done(uint32_t job, const struct proc_end *end, void *userdata)
@@ -307,9 +178,72 @@ static void job_done(uint32_t job, const struct proc_end *end, void *userdata)
 
 		if (lane->running != job)
 			continue;
-		process_ended(lane, end);
+		lane->running = 0;
+		lane_ended(lane, end);
 		start_next(lane);
 		files->host->turn(files->host);
 		return;
 	}
+}
+
+/* ---- config.applied ---- */
+
+int files_parse_hash(const char *text, uint64_t *ret)
+{
+	uint64_t hash = 0;
+
+	if (strlen(text) != 16 || text[strspn(text, "0123456789abcdef")] != '\0')
+		return -EINVAL;
+	for (; *text; text++)
+		hash = hash << 4 | (uint64_t)(*text <= '9' ? *text - '0' : *text - 'a' + 10);
+	*ret = hash;
+	return 0;
+}
+
+/* The word behind `key` on the next line. */
+static int take_line(const char **text, const char *key, char *ret, size_t size)
+{
+	size_t n = strcspn(*text, "\n"), k = strlen(key);
+
+	if ((*text)[n] != '\n' || n <= k || strncmp(*text, key, k) != 0 || (*text)[k] != ' ' ||
+	    n - k - 1 >= size)
+		return -EBADMSG;
+	memcpy(ret, *text + k + 1, n - k - 1);
+	ret[n - k - 1] = '\0';
+	*text += n + 1;
+	return 0;
+}
+
+int files_parse_applied(const char *text, struct config_applied *ret)
+{
+	char generation[24], hash[24], wall[24];
+	struct config_applied applied;
+
+	if (take_line(&text, "generation", generation, sizeof generation) < 0 ||
+	    take_line(&text, "hash", hash, sizeof hash) < 0 ||
+	    take_line(&text, "wall_us", wall, sizeof wall) < 0 || *text ||
+	    parse_u64(generation, 0, EPOCH_MAX, &applied.generation) < 0 ||
+	    files_parse_hash(hash, &applied.hash) < 0 ||
+	    parse_u64(wall, 0, UINT64_MAX, &applied.wall_us) < 0)
+		return -EBADMSG;
+	*ret = applied;
+	return 0;
+}
+
+int files_read_applied(const char *directory, struct config_applied *ret)
+{
+	char path[PATH_MAX], text[256];
+	_cleanup_close_ int fd = -1;
+	ssize_t n;
+
+	if (snprintf(path, sizeof path, "%s/" CONFIG_APPLIED, directory) >= PATH_MAX)
+		return -ENAMETOOLONG;
+	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	n = read(fd, text, sizeof text - 1);
+	if (n < 0)
+		return -errno;
+	text[n] = '\0';
+	return files_parse_applied(text, ret);
 }

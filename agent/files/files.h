@@ -4,8 +4,8 @@
 
 /*
  * Work on the files of the configuration, which the agent's loop must not wait for: each job is a
- * process of its own, "holdfast-files", with a time limit. What a job reads and what it answers is
- * in memory that both share (a memfd, its standard input). It does one of these:
+ * process of holdfast-work, "holdfast-files", with a time limit. What a job reads and what it
+ * answers is in memory that both share (a memfd, its standard input). It does one of these:
  *
  *   keep DIRECTORY DECIDERS     text -> DIRECTORY/config.pending; answers what it found, also of
  *                               those of enum config_decider, which are asked (rule C8)
@@ -19,9 +19,6 @@
  *   hash CONFIG                 answers the hash of CONFIG, with what agents write as in the text
  *   fetch SOCKET NODE HASH      asks NODE for a text; answers it
  *   missing                     agent/machine/missing.h
- *
- * One that has worked on the disk stays for a moment: a configuration is mostly installed right
- * after it was kept.
  */
 
 #include "include/config.h"
@@ -60,15 +57,6 @@ _must_check_ int files_run(struct files *files, const struct files_job *job);
 
 /* In the other process: a name, the verb, and so on. The exit code. */
 int files_main(int argc, char **argv);
-
-#define FILES_STAY_US (2 * USEC_PER_SEC)
-#define FILES_GONE    65 /* exit code of one that has got no other job */
-
-/* Runs files_main(), tells its exit code through standard output, a SOCK_SEQPACKET, and does the
- * further jobs that it is given there. */
-int files_stay(int argc, char **argv);
-/* Gives a process that stays another job. -errno: it is gone, or `args` are too long. */
-_must_check_ int files_order(int line, int memory, char *const *args);
 
 /* What config.applied says. -ENOENT, -EBADMSG. */
 struct config_applied {

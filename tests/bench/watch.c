@@ -37,7 +37,15 @@ static enum resource_found look_now(const struct resource_config *resource,
 	return proc_is_good(&end) ? RESOURCE_RUNS : RESOURCE_GONE;
 }
 
-static const struct resource_type toy = {.name = "toy", .looks = looks, .look_now = look_now};
+static const struct resource_type toy = {.name = "toy", .asked = true};
+
+/* In the place of resource/looks.c. */
+const struct resource_watcher *resource_watcher(const struct resource_type *)
+{
+	static const struct resource_watcher watcher = {looks, look_now};
+
+	return &watcher;
+}
 
 struct spent {
 	double ours, agents; /* seconds; of what was reaped: those are the programs */
@@ -108,11 +116,11 @@ static void bench(void **state)
 		monitor_order(w->monitors, i, true, false);
 	run_world(w, (INTERVAL_S + 2) * USEC_PER_SEC); /* the first ones come close together */
 	n = checks_of(w);
-	add_spent(monitor_pid(w->monitors), &before);
+	add_spent(await_worker(w), &before);
 	begin = clock_boot();
 	run_world(w, us);
 	us = ha_time_since(clock_boot(), begin);
-	add_spent(monitor_pid(w->monitors), &spent);
+	add_spent(await_worker(w), &spent);
 	n = checks_of(w) - n;
 	share = 100 * (spent.ours - before.ours) * USEC_PER_SEC / (double)us;
 	print_message(

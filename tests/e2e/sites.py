@@ -5,7 +5,7 @@ import os
 import re
 import signal
 
-from lib import BIN, Cluster, Failure, sh
+from lib import BIN, Cluster, Failure, Varlink, sh
 
 
 def check(condition, what):

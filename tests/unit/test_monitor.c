@@ -2,8 +2,9 @@
 /* The monitor process for real: what it is ordered, what it says, how it lives and ends. */
 #include "monitor_world.h"
 
+#include "agent/work.h"
+
 #include <signal.h>
-#include <sys/wait.h>
 
 TEST(retries_and_further_rounds, monitor_world_setup, monitor_world_teardown)
 {
@@ -107,11 +108,10 @@ TEST(timeouts_that_are_not_recovered_from, monitor_world_setup, monitor_world_te
 
 static void kill_worker(struct monitor_world *w)
 {
-	pid_t pid = monitor_pid(w->monitors);
+	pid_t pid = await_worker(w);
 	unsigned int deaths = w->deaths;
 	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
 
-	assert_true(pid > 0);
 	assert_int_equal(kill(pid, SIGKILL), 0);
 	while (w->deaths == deaths) {
 		assert_true(ha_time_before(clock_boot(), until));
@@ -132,13 +132,13 @@ TEST(process_is_started_again, monitor_world_setup, monitor_world_teardown)
 	monitor_order(w->monitors, 0, true, false);
 	monitor_order(w->monitors, 1, true, false);
 	(void)await_status(w, 0, MONITOR_ERROR);
-	first = monitor_pid(w->monitors);
+	first = await_worker(w);
 	kill_worker(w);
 	assert_true(strstr(w->death, "the monitor process") == w->death);
 	assert_true(w->again_us == 0);
 	write_file(w, "good", "");
 	(void)await_status(w, 0, MONITOR_NORMAL);
-	assert_true(monitor_pid(w->monitors) > 0 && monitor_pid(w->monitors) != first);
+	assert_true(await_worker(w) != first);
 	/* no first wait again, it was running; what did not run still does not */
 	w->read = 0;
 	(void)await_status(w, 1, MONITOR_ERROR);
@@ -155,13 +155,11 @@ TEST(process_that_dies_again_and_again, monitor_world_setup, monitor_world_teard
 	for (int i = 0; i < 3; i++) {
 		kill_worker(w);
 		assert_true(w->again_us == 0);
-		while (monitor_pid(w->monitors) == 0)
-			world_turn(w, 10000);
 	}
 	kill_worker(w);
 	assert_true(w->again_us >= 10 * USEC_PER_SEC); /* reported, not looped */
 	run_world(w, 500000);
-	assert_int_equal(monitor_pid(w->monitors), 0);
+	assert_int_equal(kill(*world_worker, 0), -1);
 	assert_int_equal(w->deaths, 4);
 	/* orders of that time are not lost, and time goes on */
 	monitor_order(w->monitors, 0, false, false);
@@ -169,6 +167,91 @@ TEST(process_that_dies_again_and_again, monitor_world_setup, monitor_world_teard
 	w->read = w->n;
 	monitor_dispatch(w->monitors, ha_time_add(clock_boot(), w->again_us));
 	expect_error(w, 0, "test failure");
+}
+
+TEST(process_that_hangs, monitor_world_setup, monitor_world_teardown)
+{
+	struct monitor_world *w = *state;
+	pid_t pid;
+
+	add_script(w, "exit 0");
+	run_all(w);
+	expect_good(w, 0);
+	pid = await_worker(w);
+	assert_int_equal(kill(pid, SIGSTOP), 0);
+	monitor_stats_refresh(w->monitors);
+	monitor_dispatch(w->monitors, ha_time_add(clock_boot(), 61 * USEC_PER_SEC));
+	assert_string_equal(w->death, "the monitor process hung and was killed");
+	monitor_dispatch(w->monitors, ha_time_add(clock_boot(), 62 * USEC_PER_SEC));
+	expect_good(w, 0);
+	for (int i = 0; kill(pid, 0) == 0; i++) {
+		assert_true(i < 6000);
+		world_turn(w, 10000);
+	}
+	assert_int_equal(w->deaths, 1);
+}
+
+/* proc_set_deaf(): what is sent to all processes of the service is for the agent. */
+TEST(process_is_deaf, monitor_world_setup, monitor_world_teardown)
+{
+	struct monitor_world *w = *state;
+
+	add_script(w, "exit 0");
+	run_all(w);
+	expect_good(w, 0);
+	assert_int_equal(kill(await_worker(w), SIGTERM), 0);
+	monitor_order(w->monitors, 0, true, true);
+	expect_error(w, 0, "test failure");
+	assert_int_equal(w->deaths, 0);
+}
+
+/* With the real holdfast-work, whose monitor_main() reads the text. */
+static void begin_with_program(struct monitor_world *w, char *form, uint64_t wrong)
+{
+	static const char text[] =
+		"cluster = { name = \"c\"; };\n"
+		"nodes = ( { name = \"n1\"; links = [ \"10.0.0.1\" ]; } );\n"
+		"monitors = ( { name = \"m\"; type = \"script\"; command = [ \"/bin/true\" ];\n"
+		"  recovery = \"none\"; } );\n";
+	static struct config_report report;
+	const struct proc_resident program = {.argv = {WORK_PROGRAM, form}};
+	struct config *read = NULL;
+
+	assert_int_equal(config_load_text("test", text, &read, &report), 0);
+	w->config->n_monitors = read->n_monitors;
+	w->config->objects_hash = read->objects_hash + wrong;
+	(void)config_free(read);
+	assert_int_equal(proc_jobs_new_resident(w->event, 0, &program, &w->jobs), 0);
+	start_with(w, text);
+	monitor_order(w->monitors, 0, true, false);
+}
+
+static void expect_only_deaths(struct monitor_world *w, const char *text)
+{
+	for (int i = 0; w->again_us == 0; i++) {
+		assert_true(i < 6000);
+		world_turn(w, 10000);
+	}
+	assert_non_null(strstr(w->death, text));
+	assert_int_equal(w->n, 0);
+}
+
+TEST(program, monitor_world_setup, monitor_world_teardown)
+{
+	begin_with_program(*state, work_form, 0);
+	expect_good(*state, 0);
+}
+
+TEST(program_of_another_build, monitor_world_setup, monitor_world_teardown)
+{
+	begin_with_program(*state, "0.0.1-1", 0);
+	expect_only_deaths(*state, "");
+}
+
+TEST(program_that_reads_other_monitors, monitor_world_setup, monitor_world_teardown)
+{
+	begin_with_program(*state, work_form, 1);
+	expect_only_deaths(*state, "the monitor process has ended (exit status 1)");
 }
 
 TEST(another_configuration, monitor_world_setup, monitor_world_teardown)
@@ -180,11 +263,6 @@ TEST(another_configuration, monitor_world_setup, monitor_world_teardown)
 	assert_non_null(second);
 	add_script(w, "exit 0");
 	add_script(w, "exit 0");
-	run_all(w);
-	monitor_order(w->monitors, 0, false, false);
-	monitor_order(w->monitors, 1, true, true);
-	expect_error(w, 1, "test failure");
-	pid = monitor_pid(w->monitors);
 	/* in other places, and one of them new */
 	second->run_directory = first->run_directory;
 	second->monitors[0] = first->monitors[1];
@@ -192,19 +270,29 @@ TEST(another_configuration, monitor_world_setup, monitor_world_teardown)
 	second->monitors[2] = first->monitors[0];
 	(void)strcpy(second->monitors[2].name, "new");
 	second->n_monitors = 3;
-	assert_int_equal(monitor_reconfigure(w->monitors, second), 0);
+	world_configs[1] = second;
+	run_all(w);
+	monitor_order(w->monitors, 0, false, false);
+	monitor_order(w->monitors, 1, true, true);
+	expect_error(w, 1, "test failure");
+	pid = await_worker(w);
+	assert_int_equal(monitor_reconfigure(w->monitors, second, "1"), 0);
 	w->config = second;
 	free(first);
-	assert_true(monitor_pid(w->monitors) != pid);
 	w->read = w->n;
 	expect_error(w, 0, "test failure");
+	assert_true(await_worker(w) != pid);
 	monitor_order(w->monitors, 2, true, false);
 	expect_good(w, 2);
 	assert_true(stats_of(w, 1).checks == 0); /* that one is stopped */
 	assert_int_equal(w->deaths, 0);
 	second->n_monitors = 0;
-	assert_int_equal(monitor_reconfigure(w->monitors, second), 0);
-	assert_int_equal(monitor_pid(w->monitors), 0);
+	assert_int_equal(monitor_reconfigure(w->monitors, second, "1"), 0);
+	for (int i = 0; proc_jobs_running(w->jobs) > 0; i++) {
+		assert_true(i < 6000);
+		world_turn(w, 10000);
+	}
+	assert_int_equal(w->deaths, 0);
 }
 
 /* It ends with the agent, and with it what it was running. */
@@ -220,9 +308,9 @@ TEST(process_ends_with_the_agent, monitor_world_setup, monitor_world_teardown)
 		assert_true(i < 600);
 		run_world(w, 100000);
 	}
-	pid = monitor_pid(w->monitors);
+	pid = await_worker(w);
 	w->monitors = monitor_free(w->monitors);
-	for (int i = 0; waitpid(pid, NULL, WNOHANG) == 0; i++)
+	for (int i = 0; kill(pid, 0) == 0; i++)
 		assert_true(i < 6000 && usleep(10000) == 0);
 	(void)snprintf(command, sizeof command, "! kill -0 $(cat %s/pid) 2>/dev/null",
 		       w->directory);
@@ -243,7 +331,7 @@ TEST(process_is_small_and_plain, monitor_world_setup, monitor_world_teardown)
 		       "test $(cut -d' ' -f19 /proc/$p/stat) = 0 &&" /* nice */
 		       "test $(cut -d' ' -f41 /proc/$p/stat) = 0 &&" /* SCHED_OTHER */
 		       "test $(ls /proc/$p/fd | wc -l) -lt 12",
-		       (int)monitor_pid(w->monitors));
+		       (int)await_worker(w));
 	assert_int_equal(system(command), 0);
 }
 
@@ -253,7 +341,7 @@ TEST(no_monitors_no_process, monitor_world_setup, monitor_world_teardown)
 	struct monitor_stats stats;
 
 	start_monitors(w);
-	assert_int_equal(monitor_pid(w->monitors), 0);
+	assert_int_equal(proc_jobs_running(w->jobs), 0);
 	assert_true(monitor_deadline(w->monitors).us == UINT64_MAX);
 	monitor_order(w->monitors, 0, true, false);
 	monitor_stats(w->monitors, 0, &stats);
