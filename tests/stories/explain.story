@@ -1,0 +1,254 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# What `explain` tells from the events of all nodes. g0 is "web", g1 "db"; m0 is "http", m1 "disk".
+about journal
+
+# ---- events: at a true time, by a node; settings are fields of struct event ----
+
+define at $time $n notes $id [of $node=nobody] [with $settings...]
+	call add $time $n EVENT_$id
+	for s in node=$node $settings: set newest().event.$s
+define at $time $n has web $id [with $settings...]
+	at $time $n notes $id of $n with epoch=7 group=g0 arg[0]=CAUSE_FAILOVER $settings
+define at $time $n gives $g to $to [from $from=nobody] for $cause
+	at $time $n has web GROUP_PLACED with group=$g node=$to arg[0]=CAUSE_$cause arg[1]=$from
+define at $time $n misses $node [with $settings...]
+	at $time $n notes NODE_SILENT of $node with arg[0]=300ms $settings
+define at $time $n has the view $step
+	at $time $n notes VIEW_$step of n1 with epoch=7 arg[0]={n1,n2} arg[1]={n0,n1,n2}
+define at $time monitor $m says $id [with $settings...]
+	at $time n0 notes MONITOR_$id of n0 with arg[0]=$m $settings
+
+# ---- what is told: the fields of struct explain ----
+
+define explain $g: tell($g,0) = 0
+define explain record $index: tell(ANY,records[$index].number) = 0
+condition $value between $least $most: $value >= $least and $value <= $most
+condition step $id of $n is at $time: step_of($n,EVENT_$id).at_us = $time
+condition step $id of $n is between $least $most: step_of($n,EVENT_$id).at_us between $least $most
+condition step $id of $n is $text: step_of($n,EVENT_$id).what = $text
+condition there is a step $id of $n: step_of($n,EVENT_$id).at_us >= 0
+condition the first step is $text: steps[0].what = $text
+condition the last step is $text: steps[n_steps - 1].what = $text
+condition the last evidence has $part: evidence[n_evidence - 1] contains $part
+define $count steps have $field $value
+	let i = 0; let found = 0
+	while i < n_steps: let found = (found + (record_of(i).$field == $value)); let i = (i + 1)
+	found = $count
+
+# ---- a failover ----
+
+# n0 has web and dies; n1 coordinates, n2 takes over. Records are counted from 0.
+define web fails over and stays
+	at 1ms n1 gives g0 to n0 for START; at 2ms n0 has web GROUP_ONLINE with arg[0]=CAUSE_START
+	at 50s n1 misses n0 # another time, long before
+	at 100300ms n1 misses n0 with arg[1]=300ms arg[3]=50ms # record 3
+	at 100301ms n1 has the view PROPOSED; at 100301ms n1 has the view ACCEPTED
+	at 100302ms n2 has the view ACCEPTED # record 6
+	at 100303ms n1 has the view INSTALLED; at 100304ms n2 has the view INSTALLED
+	at 100380ms n1 notes PROOF of n0 with epoch=7 arg[0]=PROOF_LEASE
+	at 100380ms n1 gives g0 to n2 from n0 for FAILOVER # record 10
+	at 100380500us n1 gives g1 to n1 from n0 for FAILOVER
+	at 100381ms n2 has web GROUP_STARTING
+	at 100381ms n2 has web RESOURCE_STARTING with resource=r0
+	for id in FIP_ANNOUNCED RESOURCE_ONLINE: at 100382ms n2 has web $id with resource=r0
+	at 100382ms n2 has web GROUP_ONLINE # record 16
+define web fails over: web fails over and stays; at 900s n2 has web GROUP_OFFLINE
+
+define that failover is told
+	title contains "group web failed over from n0 to n2 in 38"
+	the first step is "last heartbeat from n0"; step NODE_SILENT of n1 is at 300ms
+	step VIEW_PROPOSED of n1 is at 301ms; step VIEW_INSTALLED of n1 is at 303ms
+	step PROOF of n1 is at 380ms; step GROUP_PLACED of n1 is at 380ms
+	# the clock of n2 is known to within the view change
+	step VIEW_ACCEPTED of n2 is between 301ms 303ms
+	step VIEW_INSTALLED of n2 is between 303ms 306ms
+	step GROUP_STARTING of n2 is between 380ms 384ms
+	step GROUP_ONLINE of n2 is between 381ms 385ms
+	step FIP_ANNOUNCED of n2 is at step_of(n2,EVENT_GROUP_ONLINE).at_us
+	0 steps have event.id EVENT_GROUP_OFFLINE; 0 steps have event.group g1
+	n_evidence >= 4; evidence[0] contains "after 300 ms, node n0 is unreachable"
+
+story a failover
+	web fails over; explain g0; that failover is told
+	down_us = 25ms; up_us between 381ms 385ms # down between the last heartbeat and the next
+	explain ANY; title contains "group db" # the newest one
+
+story the same, asked by any event that belongs to it
+	web fails over
+	for i in 3 10 12..16: explain record $i; that failover is told
+	tell(ANY,5) = -ENOENT; tell(ANY,100000) = -ENOENT # numbers that no record has
+
+story nothing to tell
+	tell(ANY,0) = -ENOENT; list() = 0; web fails over; tell(g5,0) = -ENOENT
+
+story the list has each but the first start, the newest first
+	web fails over; list() = 2; rows[0].group = "db"; rows[0].took_us = -1
+	rows[1].group = "web"; rows[1].origin = "n1"; not rows[1].planned
+	rows[1].title contains "group web failed over from n0 to n2 in 38"
+	rows[1].took_us between 381ms 385ms; rows[1].outage_us = (rows[1].took_us - 25ms)
+	(rows[1].began_wall_us - CLOCKS[n0].wall_us) between 99999ms 100001ms
+
+story of a journal that is full of failovers the newest ones are listed, and that does not take long
+	web fails over; call repeat 200s; list() = EXPLAIN_ROWS_MAX
+	for i in 1..99: rows[$i].number < rows[$i - 1].number
+
+story it went back since, which is said too; nobody responded for its node, which ran
+	web fails over; at 100299ms n1 notes NODE_STALL_EXPIRED of n0
+	at 950s n1 gives g0 to n0 from n2 for FAILBACK; explain g0
+	title contains "from n0 to n2 in 38"; title contains ": holdfastd on n0 did not respond"
+	the last evidence has "group web is assigned to n0 (before: n2, reason: failback)"
+
+story the cable of the clients is out for 2 s, and the group stays, since no node is better
+	web fails over and stays
+	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=OBSTACLE_LINK arg[1]=300ms
+	at 202s n2 has web GROUP_CLEAR with arg[0]=OBSTACLE_LINK arg[1]=2s; explain g0
+	title = "clients could not reach group web on n2 for 2 s"; down_us = 0; up_us = 2s
+	tell(g0,records[n - 2].number) = 0; up_us = 2s # the loss belongs to the same story
+	list() > 1; rows[0].outage_us = 2s; not rows[0].planned
+	# where it does not run nobody misses it
+	set newest().event.arg[1]=0; explain g0; title contains "failed over"
+
+# By the clock of who placed the group, within the time that a copy takes.
+condition record $i was at $time: time_of($i,10) between ($time - COPY_US) ($time + COPY_US)
+
+story no wall clock counts, and neither does it that this node or another one has booted since
+	web fails over
+	for i in 0..17: for clock in wall_us here_wall_us: set records[$i].$clock=($i * $i * DAY_US)
+	record 6 was at 100302ms
+	for i in 7..17 # n0 boots, and gets the rest later
+		set records[$i].here_incarnation=2
+		set records[$i].here_us=(records[$i].here_us - 100200ms - CLOCKS[n0].boot_us)
+	record 6 was at 100302ms; record 1 was at 2ms # of its former life
+	set newest().event.at.us=5s newest().origin_incarnation=2 # n2 has booted, too
+	record 17 was at 900s
+
+story n0 becomes deaf, and only itself knows since when; what it had missed before is another story
+	at 1s n0 has web GROUP_ONLINE; at 5300ms n0 misses n1
+	at 5400ms n1 notes NODE_STALL_EXPIRED of n0; at 7s n0 notes NODE_HEARD of n1
+	at 10300ms n0 misses n1; at 10330ms n0 notes LEASE_REFUSED
+	at 10340ms n1 gives g0 to n2 from n0 for FAILOVER; at 10350ms n2 has web GROUP_ONLINE
+	explain g0; title contains "group web failed over from n0 to n2 in 2"
+	title contains "n0 was unreachable"; (up_us - down_us) between 19ms 21ms
+
+story the lost owner is fenced: its steps are part of the story, a failed try is evidence
+	web fails over
+	at 100310ms n1 notes FENCE_ORDERED of n0 with arg[0]=1
+	at 100311ms n1 notes FENCE_STARTED of n0 with arg[0]=1
+	at 100330ms n1 notes FENCE_FAILED of n0 with arg[0]=1 arg[1]=1 text="bmc1: no answer"
+	at 100370ms n1 notes FENCE_CONFIRMED of n0 with arg[0]=2
+	at 100371ms n1 notes FENCE_CONFIRMED of n2; explain g0
+	step FENCE_ORDERED of n1 is "fencing ordered"
+	step FENCE_FAILED of n1 is "fencing attempt failed"
+	step FENCE_CONFIRMED of n1 is "confirmed off"; 1 steps have event.id EVENT_FENCE_CONFIRMED
+	some i in 0..6: $i < n_evidence and evidence[$i] contains "bmc1: no answer"
+
+story what is known of an order to fence that has not ended
+	for time,id in 1s,STARTED 1100ms,FAILED 1200ms,CONFIRMED: at $time n1 notes FENCE_$id of n0
+	call tell_fence n0; fence.since_wall_us = 0; fence.failed = "" # it has ended
+	at 5s n1 notes FENCE_ORDERED of n0; at 5001ms n1 notes FENCE_STARTED of n0
+	at 5002ms n2 notes FENCE_FAILED of n1
+	for time,try in 6001ms,1 6002ms,2
+		at $time n1 notes FENCE_FAILED of n0 with arg[0]=1 arg[1]=$try arg[2]=20s \
+			text="bmc1: no answer"
+	call tell_fence n0; fence.failed = "level 1, attempt 2, after 20 s: bmc1: no answer"
+	fence.since_wall_us = (CLOCKS[n0].wall_us + 5s)
+	fence.failed_wall_us = (CLOCKS[n0].wall_us + 6002ms)
+	call tell_fence n2; fence.since_wall_us = 0
+	at 7s n1 notes FENCE_BY_PERSON of n0; call tell_fence n0; fence.failed = ""
+
+story nobody may have it: the story ends with why; a later placement makes it history
+	at 1s n1 gives g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
+	at 50300ms n1 misses n0; at 50310ms n1 gives g0 to nobody from n0 for FAILOVER
+	at 50311ms n1 has web GROUP_BLOCKED with arg[0]=GROUP_BLOCK_MANUAL
+	for number in 0 newest().number
+		tell(g0,$number) = 0
+		title = "group web is not started: its failover is manual. Before, it ran on n0"
+		the first step is "last heartbeat from n0"; the last step is "group not started"
+		the last evidence has "manual"
+	at 90s n1 gives g0 to n2 for ADMIN; explain g0; title contains "by command"
+
+story many events in the window are cut off
+	for time in 100200ms..100309ms/1ms: at $time n0 has web RESOURCE_RETRY
+	at 100310ms n1 gives g0 to n0 from n0 for FAILOVER; at 100420ms n0 has web GROUP_ONLINE
+	explain g0; n_steps = EXPLAIN_STEPS_MAX
+
+# ---- what was planned ----
+
+story a move begins with its command, whatever else was asked for before
+	at 1s n0 has web GROUP_ONLINE; at 2s n1 has the view PROPOSED # a node came
+	at 3s n2 has web REQUEST_RECEIVED with arg[1]=1
+	at 3001ms n2 has web REQUEST_ANSWERED with arg[1]=1 arg[2]=ANSWER_ELSEWHERE
+	at 5s n1 has web REQUEST_RECEIVED with arg[1]=1
+	at 5005ms n2 has web REQUEST_RECEIVED with arg[1]=2
+	at 5006ms n2 has web REQUEST_ANSWERED with arg[1]=2 arg[2]=ANSWER_BUSY
+	at 5010ms n0 has web GROUP_STOPPING; at 5020ms n0 has web GROUP_OFFLINE
+	at 5030ms n1 gives g0 to n1 for ADMIN # it was taken from n0 before
+	at 5031ms n1 has web GROUP_STARTING; at 5050ms n1 has web GROUP_ONLINE
+	explain g0; title contains "group web moved from n0 to n1 in 50 ms"
+	down_us between 9ms 10500us # not yet while the command was answered
+	up_us between 49ms 50500us
+	n_evidence = 4 # the command, but not the one that was refused
+	number_of(n1,EVENT_GROUP_ONLINE) = 120; number_of(n0,EVENT_GROUP_OFFLINE) = 90
+
+story a group that is new has no story before its first start
+	at 1s n1 notes CLUSTER_SUSPENDED; at 2s n1 notes CLUSTER_RESUMED
+	at 90s n1 gives g0 to n0 for START
+	at 90001ms n0 has web GROUP_STARTING; at 90080ms n0 has web GROUP_ONLINE
+	explain g0; title = "group web started on n0 in 80 ms"
+
+story after the whole cluster was stopped it is where it was
+	at 1s n0 has web GROUP_ONLINE; at 5s n1 notes NODE_LEAVING of n0
+	at 5010ms n0 has web GROUP_OFFLINE; at 8s n1 gives g0 to n0 from n0 for LEAVE
+	at 8100ms n0 has web GROUP_ONLINE
+	explain g0; title = "group web started again on n0 in 3.1 s: n0 was stopped"
+
+story all nodes say that one has stopped: it is told once
+	at 1s n0 has web GROUP_ONLINE
+	for time,n in 5000ms,n0 5001ms,n1 5002ms,n2: at $time $n notes NODE_LEAVING of n0
+	at 5100ms n1 gives g0 to n1 from n0 for LEAVE; at 5200ms n1 has web GROUP_ONLINE
+	explain g0; n_evidence = 3; evidence[0] contains "node n0 is being stopped"
+	not evidence[1] contains "node n0 is being stopped"
+
+story a node was stopped in good order: that is the cause, not a silence
+	at 1010ms n0 has web GROUP_ONLINE
+	at 5s n1 notes REQUEST_RECEIVED of n0 with arg[0]=REQUEST_NODE_STOP
+	at 5001ms n1 notes NODE_LEAVING of n0
+	at 5010ms n1 gives g0 to n1 from n0 for LEAVE; at 5050ms n1 has web GROUP_ONLINE
+	explain g0; title contains "n0 was stopped"
+	the first step is "node is stopping"; there is a step GROUP_ONLINE of n1
+
+# ---- monitors, and other events ----
+
+story a restart in place did not help, so the group was moved away
+	at 1s n1 gives g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
+	at 30s monitor m1 says CAUTION # record 2, which has nothing to do with it
+	at 60s monitor m0 says CAUTION; at 61s monitor m0 says ERROR
+	at 61s monitor m0 says RESTART with group=g0
+	at 61001ms n0 has web GROUP_RESTARTING with arg[0]=m0; at 61100ms n0 has web GROUP_ONLINE
+	at 62s monitor m0 says ERROR; at 62s monitor m0 says FAILOVER with group=g0
+	at 62010ms n1 gives g0 to n2 from n0 for MONITOR
+	at 500ms n1 has the view PROPOSED # relates the clocks
+	for n in n0 n2: at 501ms $n has the view ACCEPTED
+	at 62100ms n2 has web GROUP_ONLINE; explain g0
+	title contains "group web failed over from n0 to n2 in 2.1 s: a monitor reported an error"
+	record_of(0).event.id = EVENT_MONITOR_CAUTION; the first step is "check failed: http"
+	step MONITOR_RESTART of n0 is "restart by monitor: http"
+	step GROUP_RESTARTING of n0 is "group restarting"
+	there is a step MONITOR_FAILOVER of n0; there is a step GROUP_ONLINE of n2
+	0 steps have number records[2].number
+	evidence[0] contains "monitor http reports a failure on n0"
+
+story a restart in place that helped is a story of its own, unless there is a failover to tell
+	at 1s n0 gives g0 to n0 for START; at 1010ms n0 has web GROUP_ONLINE
+	at 61s monitor m0 says ERROR; at 61s monitor m0 says RESTART with group=g0
+	at 61050ms n0 has web RESOURCE_STOPPING with resource=r0; at 61125ms n0 has web GROUP_ONLINE
+	at 62s monitor m0 says NORMAL; at 99s monitor m1 says NORMAL
+	for group,number in g0,0 ANY,records[2].number ANY,records[3].number # error, restart
+		tell($group,$number) = 0
+		title = "group web was restarted on n0 in 125 ms: monitor http reported an error"
+		the first step is "monitor reports an error: http"; the last step is "group online"
+	explain record 7; title contains "around event 80" # it did nothing
+
+story an event without a failover is told with what that node did around it
+	at 1s n0 notes STORE_FAILED; at 2s n0 notes STORE_RECOVERED; at 9s n0 notes NO_REALTIME
+	explain record 0; n_steps = 2; title contains "around event 10"
