@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_ARBITER_H
+#define HF_TEST_STORY_ARBITER_H
+
+/* Two nodes with an arbiter and one address. Each has a clock of its own, and can run alone. */
+#include "include/core.h"
+#include "tests/unit/test.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define INTERVAL 100000
+#define TIMEOUT	 300000
+#define LEASE	 360000
+#define STARTUP	 1000000
+
+struct node {
+	struct core *core;
+	struct core_config config;
+	ha_time now, next_question, answer_at;
+	struct core_action ask;	   /* the open one; operation 0: none */
+	enum asked_result result;  /* of all of them, but: */
+	enum asked_result claimed; /* of claims */
+	bool arbiter;		   /* it answers */
+	bool runs, stuck;	   /* its stop fails */
+	unsigned int asked, claims;
+	struct event last[700]; /* by id */
+	struct node *other;	/* who hears it, and can be asked; NULL: nobody */
+};
+
+static struct pair {
+	struct node nodes[2];
+} pair, *const w = &pair;
+
+static void take(struct node *n, const struct core_event *event);
+
+static void carry_out(struct node *n, const struct core_action *a)
+{
+	struct core_event e = {0};
+	struct durable_state disk;
+	bool stuck;
+
+	switch ((unsigned int)a->type) {
+	case CORE_ACTION_PERSIST:
+		core_durable(n->core, &disk);
+		e.type = CORE_EVENT_PERSISTED;
+		e.persisted.generation = disk.generation;
+		take(n, &e);
+		break;
+	case CORE_ACTION_RESOURCE_START:
+	case CORE_ACTION_RESOURCE_STOP:
+		stuck = n->stuck && a->type == CORE_ACTION_RESOURCE_STOP;
+		n->runs = stuck || a->type == CORE_ACTION_RESOURCE_START;
+		e.type = CORE_EVENT_RESOURCE_DONE;
+		e.resource_done.operation = a->resource.operation;
+		e.resource_done.result = stuck ? RESOURCE_RESULT_FAILED : RESOURCE_RESULT_OK;
+		take(n, &e);
+		break;
+	case CORE_ACTION_SEND:
+		e.type = CORE_EVENT_VECTOR;
+		e.vector.vector = core_vector(n->core, n->now);
+		if (n->other)
+			take(n->other, &e);
+		break;
+	case CORE_ACTION_ASK:
+		n->ask = *a;
+		n->answer_at = ha_time_add(n->now, a->ask.wait_us);
+		n->asked++;
+		n->claims += a->ask.claim;
+		break;
+	case CORE_ACTION_EVENT:
+		n->last[a->event.id] = a->event;
+		break;
+	default:
+		break;
+	}
+}
+
+static void take(struct node *n, const struct core_event *event)
+{
+	struct core_actions *mine = malloc(sizeof *mine);
+
+	assert_non_null(mine);
+	core_step(n->core, event, n->now, mine);
+	core_check(n->core);
+	for (size_t i = 0; i < mine->n; i++)
+		carry_out(n, &mine->action[i]);
+	free(mine);
+}
+
+static enum asked_result ask_others(const struct node *n)
+{
+	if (n->other && n->other->runs)
+		return ASKED_ANSWERED;
+	return n->ask.ask.claim ? n->claimed : n->result;
+}
+
+static void tick(struct node *n)
+{
+	take(n, &(struct core_event){.type = CORE_EVENT_TICK});
+}
+
+static void run(struct pair *p, uint8_t i, uint64_t us)
+{
+	struct node *n = &p->nodes[i];
+	ha_time until = ha_time_add(n->now, us);
+
+	while (ha_time_before(n->now, until)) {
+		ha_time next =
+			ha_time_min(ha_time_min(core_deadline(n->core), until), n->next_question);
+
+		if (n->ask.ask.operation)
+			next = ha_time_min(next, n->answer_at);
+		n->now = ha_time_max(next, n->now);
+		if (ha_time_reached(n->next_question, n->now)) {
+			n->next_question = ha_time_add(n->now, INTERVAL);
+			if (n->arbiter)
+				take(n, &(struct core_event){.type = CORE_EVENT_ARBITER,
+							     .arbiter = {n->now}});
+		} else if (n->ask.ask.operation && ha_time_reached(n->answer_at, n->now)) {
+			struct core_event e = {
+				.type = CORE_EVENT_ASKED,
+				.asked = {n->ask.ask.operation, (uint8_t)ask_others(n), "02:aa"}};
+
+			n->ask.ask.operation = 0;
+			take(n, &e);
+		} else {
+			tick(n);
+		}
+	}
+}
+
+static void run_both(struct pair *p, uint64_t us)
+{
+	for (uint64_t t = 0; t < us; t += INTERVAL / 10) {
+		run(p, 0, INTERVAL / 10);
+		run(p, 1, INTERVAL / 10);
+	}
+}
+
+static void step(struct pair *p, uint8_t i, const struct core_event *event)
+{
+	take(&p->nodes[i], event);
+}
+
+/* Another life, with what is configured now. Returns what core_new() does. */
+static int start(struct pair *p, uint8_t i, bool remembers)
+{
+	struct node *n = &p->nodes[i];
+	struct durable_state disk;
+	int r;
+
+	if (remembers)
+		core_durable(n->core, &disk);
+	n->core = core_free(n->core);
+	n->runs = false;
+	r = core_new(&n->config, remembers ? &disk : NULL, NULL, n->now, &n->core);
+	if (r >= 0)
+		tick(n);
+	return r;
+}
+
+static void reconfigure(struct pair *p, uint8_t i)
+{
+	struct node *n = &p->nodes[i];
+	struct core *core;
+
+	assert_int_equal(core_reconfigure(n->core, &n->config, &core), 0);
+	(void)core_free(n->core);
+	n->core = core;
+}
+
+static struct core_self_info self(const struct pair *p, uint8_t i)
+{
+	struct core_self_info info;
+
+	core_self_info(p->nodes[i].core, p->nodes[i].now, &info);
+	return info;
+}
+
+static struct core_group_info group(const struct pair *p, uint8_t i)
+{
+	struct core_group_info info;
+
+	core_group_info(p->nodes[i].core, 0, p->nodes[i].now, &info);
+	return info;
+}
+#define severity(p, i, id) event_severity(&(p)->nodes[i].last[id])
+
+static void story_end(bool failed)
+{
+	(void)failed;
+	for (uint8_t i = 0; i < 2; i++)
+		(void)core_free(w->nodes[i].core);
+	*w = (struct pair){0};
+}
+
+/* Both are configured alike, and neither has started. */
+static void begin_pair(struct pair *p)
+{
+	const struct core_config config = {
+		.n_nodes = 2,
+		.n_links = 1,
+		.n_groups = 1,
+		.n_resources = 1,
+		.takeover = TAKEOVER_LEASE,
+		.arbiter = true,
+		.interval_us = INTERVAL,
+		.timeout_us = TIMEOUT,
+		.stall_timeout_us = TIMEOUT,
+		.lease_us = LEASE,
+		.lease_margin_us = 10000,
+		.drift_ppm = 1000,
+		.startup_wait_us = STARTUP,
+		.request_timeout_us = 2000000,
+		.nodes = {{.votes = 1, .hosts = true}, {.votes = 1, .hosts = true}},
+		.groups[0] = {.autostart = true, .n_nodes = 2, .nodes = {0, 1}},
+		.resources[0] = {.address = true,
+				 .start_timeout_us = 1000000,
+				 .stop_timeout_us = 1000000},
+	};
+
+	story_end(false);
+	for (uint8_t i = 0; i < 2; i++) {
+		struct node *n = &p->nodes[i];
+
+		n->config = config;
+		n->config.self = i;
+		n->now = n->next_question = (ha_time){5000000};
+		n->result = n->claimed = ASKED_NOBODY;
+		n->arbiter = true;
+	}
+}
+
+#endif

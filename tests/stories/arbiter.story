@@ -1,0 +1,143 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Two nodes with an arbiter, mostly one of them alone (rules A1 to A8). Faults of both are the
+# simulator's (--two). A beat each 100 ms, silence counts after 300 ms, a lease lasts 360 ms, and a
+# node waits 1 s for the other one at its start.
+about arbiter
+
+define start $nodes...: for n in $nodes: start($n,no) = 0
+define configure $settings...: for s in $settings: set n0.config.$s n1.config.$s
+define two nodes: call begin_pair
+define $n starts alone: two nodes; start $n
+define both start and hear each other: start n0 n1; they hear each other; wait 2s
+
+define $n goes on for $time: call run $n $time
+define wait $time: call run_both $time
+# Who is heard can also ask the other one for the address.
+define $n is heard by $other: set $n.other=&nodes[$other]
+define $n is not heard: set $n.other=NULL
+define they hear each other: n0 is heard by n1; n1 is heard by n0
+define they lose each other: n0 is not heard; n1 is not heard
+define $n catches up with $other: set $n.now=$other.now $n.next_question=$other.now
+define the questions of $n for the address get $result: set $n.result=ASKED_$result
+define the claims of $n get $result: set $n.claimed=ASKED_$result
+
+condition $n serves: $n.runs
+condition $n waits: not $n.runs
+condition only n0 serves: n0 serves and n1 waits
+condition $n has no event $names...: each name in $names: $n.last[EVENT_$name].id = 0
+
+story alone after a start it serves what nobody answers for, and claims it first (A3, A5, A6)
+	n1 starts alone; n1 goes on for 900ms; n1 waits; n1.claims = 0
+	n1 goes on for 400ms; n1 serves; n1.claims = 1; n1.asked >= 4
+	self(n1).alone; self(n1).lease_valid; self(n1).arbiter_asked.us
+
+story without an arbiter it has no view; when that ceases to answer, its lease ends (A3)
+	n0 starts alone; set n0.arbiter=no; n0 goes on for 3s; n0 waits; not self(n0).quorate
+	set n0.arbiter=yes; n0 goes on for (TIMEOUT + 2 * LEASE); n0 serves
+	set n0.arbiter=no; n0 goes on for (LEASE - 200ms); n0 serves
+	n0 goes on for 200ms; n0 waits; not self(n0).lease_valid
+	set n0.arbiter=yes; n0 goes on for (TIMEOUT + 2 * LEASE); n0 serves # by itself
+
+story whose address answers is served: it stays where it is, and the status says by whom (A5)
+	n1 starts alone; the questions of n1 for the address get ANSWERED
+	n1 goes on for 3s; n1 waits; n1.claims = 0
+	group(n1).blocked = GROUP_BLOCK_ANSWERED; group(n1).answered_by = "02:aa"
+	severity(n1,EVENT_ADDRESS_ANSWERED) = EVENT_NOTICE
+	the questions of n1 for the address get UNCONFIRMED; n1 goes on for 1s; n1 waits
+	the questions of n1 for the address get NOBODY; n1 goes on for (LEASE - 100ms); n1 waits
+	n1 goes on for 400ms; n1 serves
+
+story of two that claim at once the first in rank goes on (A6)
+	for n,does in n0,serves n1,waits
+		$n starts alone; the claims of $n get CLAIMED; $n goes on for 3s; $n $does
+
+story alone it asks for the address that it has; of two that answer the second in rank stops (A8)
+	for n,does in n0,serves n1,waits
+		$n starts alone; $n goes on for 2s; $n serves
+		the questions of $n for the address get ANSWERED; $n goes on for 500ms; $n $does
+		$n.last[EVENT_ADDRESS_ANSWERED].arg[0] = ($n + 1)
+
+story the first in rank need not have the number 0 (A6, A8, J8)
+	for number,does in 1,serves 2,waits
+		two nodes; configure n_nodes=3 self=$number nodes[2]=n0.config.nodes[0]
+		configure nodes[0].removed=yes nodes[0].votes=0 nodes[0].hosts=no
+		configure groups[g0].nodes[0]=2
+		start n0; the claims of n0 get CLAIMED; n0 goes on for 3s; n0 $does
+		the claims of n0 get NOBODY; n0 goes on for 3s
+		the questions of n0 for the address get ANSWERED; n0 goes on for 500ms; n0 $does
+		n0.last[EVENT_ADDRESS_ANSWERED].arg[0] = $number
+
+story what was not answered while the agent stood still counts for nothing (A5)
+	n1 starts alone; the questions of n1 for the address get ANSWERED; n1 goes on for 2s
+	the questions of n1 for the address get NOBODY; n1 goes on for (LEASE - 100ms)
+	set n1.now.us=(n1.now.us + 250ms) # no lease is over yet
+	n1 goes on for (LEASE - 100ms); n1 waits; n1 goes on for 500ms; n1 serves
+
+story the later order wins here too, if nobody else answers for what did not stop (G17)
+	n1 starts alone; n1 goes on for 2s; set n1.stuck=yes
+	n1 gets REQUEST kind=REQUEST_GROUP_STOP target=nobody; n1 goes on for 1s
+	group(n1).state = GROUP_STOP_FAILED
+	the questions of n1 for the address get ANSWERED; the claims of n1 get ANSWERED
+	n1 gets REQUEST kind=REQUEST_GROUP_START target=nobody; n1 goes on for 1s
+	group(n1).state = GROUP_STOP_FAILED
+	the questions of n1 for the address get NOBODY; the claims of n1 get NOBODY
+	n1 goes on for 3s; group(n1).state = GROUP_ONLINE
+
+# When they hear each other again, the rows of one say nothing to the other.
+story cut off from each other they got different configurations, and both serve (A8, C3)
+	two nodes; start n0 n1; wait 2s; n0 serves; n1 serves
+	set n0.config.config_hash=1 n0.config.objects_hash=1; call reconfigure n0
+	they hear each other; wait (LEASE + TIMEOUT); only n0 serves
+	group(n1).blocked = GROUP_BLOCK_ANSWERED
+	wait 3s; only n0 serves # so it stays, and the other one takes over as ever
+	n1 is not heard; n1 goes on for (2 * TIMEOUT + 2 * LEASE); n1 serves
+
+story the lease of who is cut off counts from the first heartbeat that is missing (A5)
+	two nodes; both start and hear each other; only n0 serves
+	set n1.asked=0; they lose each other; n1 goes on for LEASE; n1 waits; n1.asked >= 2
+	n1 goes on for 200ms; n1 serves
+
+story for a program nobody would answer: there it counts from the end of the timeout
+	two nodes; configure resources[r0].address=no; both start and hear each other
+	only n0 serves; they lose each other; n1 goes on for (TIMEOUT - 100ms + LEASE); n1 waits
+	n1 goes on for 400ms; n1 serves
+
+story a lost heartbeat or two: who answers for the address is asked, and nothing else follows
+	two nodes; both start and hear each other; clear n1.last n1.asked n1.claims
+	for time in 1..5: n0 is not heard; wait 100ms; n0 is heard by n1; wait 100ms
+	only n0 serves; n1.asked > 0; n1.claims = 0; n1 has no event ADDRESS_ANSWERED NODE_SILENT
+
+# Its row stays that of who serves it, and there it goes on when they meet again.
+story they do not hear each other, but the address is still answered (A7)
+	for has,other in n0,n1 n1,n0
+		two nodes; start n0 n1
+		if $has = n1: n1 goes on for 2s; n0 catches up with n1
+		they hear each other; wait 2s; $has serves; $other waits; clear n0.last n1.last
+		they lose each other; the questions of $other for the address get ANSWERED
+		wait 3s; group($other).intent.owner = $has
+		they hear each other; wait 2s; $has serves; $other waits
+		for n in n0 n1: $n has no event GROUP_STOPPING
+
+story that a node has once started alone makes no later failover a start of the whole cluster (G8)
+	two nodes; configure groups[g0].failover_manual=yes
+	start n1; n1 goes on for 2s; n0 catches up with n1; start n0; they hear each other; wait 2s
+	n0 gets REQUEST kind=REQUEST_GROUP_MOVE target=n0; wait 2s; only n0 serves
+	n1 is not heard; n1 goes on for 5s; n1 waits; group(n1).blocked = GROUP_BLOCK_MANUAL
+
+define a person says that n1 is off, and n0 goes on without an arbiter
+	two nodes; set n0.arbiter=no n1.arbiter=no; both start and hear each other; wait 1s
+	n0 serves; not self(n0).alone; they lose each other; wait 2s; n0 waits; n1 waits
+	n0 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n1; wait 2s; n0 serves; self(n0).alone
+
+story the word of a person counts until that node is heard again (A3, X11)
+	a person says that n1 is off, and n0 goes on without an arbiter
+	n1 is heard by n0; wait TIMEOUT; wait (TIMEOUT + LEASE); n0 waits
+
+story of a later life of that node one word is enough (A3, X11)
+	a person says that n1 is off, and n0 goes on without an arbiter
+	start(n1,yes) = 0; n1 is heard by n0; wait 200ms
+	n1 is not heard; wait (TIMEOUT + LEASE); n0 waits
+
+story an arbiter is for equal votes and leases (A1)
+	for setting in nodes[n1].votes=2 takeover=TAKEOVER_FENCE
+		two nodes; configure $setting; start(n0,no) = -EINVAL

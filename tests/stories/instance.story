@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# What becomes of the instance of a service that runs on all nodes (rules G40 to G47).
+about instance
+
+define the facts are $facts...
+	clear FACTS
+	for fact in $facts: set FACTS.$fact=yes
+define it is wanted: the facts are settled leased wanted
+define it is stopped by command: the facts are settled leased
+define there is no quorum: the facts are wanted
+
+define at $time: set NOW.us=$time
+define the core orders $order: call instance_order INSTANCE_$order
+define that succeeds: call done yes
+define that fails: call done no
+define the agent dies: call instance_restore instance_mark()
+condition next is $step: next() = INSTANCE_$step
+
+define a new instance: call reset; it is wanted; at 1s
+define a standby
+	a new instance; next is START; next is NOTHING; at 2s; that succeeds; next is NOTHING; at 3s
+define a promoted instance
+	a standby; the core orders PROMOTE; next is PROMOTE
+	at 4s; that succeeds; next is SUCCEEDED; next is NOTHING; at 5s
+
+story it starts and stops by itself
+	a new instance; there is no quorum; next is NOTHING
+	the facts are settled leased wanted alone; next is NOTHING # what it depends on is not up
+	a standby; there is no quorum; next is NOTHING
+	the facts are settled leased used; next is NOTHING
+	it is stopped by command; next is STOP
+	at 4s; that succeeds; next is NOTHING; instance_mark() = 0
+	a standby; the facts are wanted leaves; next is STOP # nobody waits for a quorum
+
+story only the core demotes it
+	a promoted instance; it is stopped by command; next is NOTHING
+	there is no quorum; the core orders DEMOTE; next is DEMOTE
+	at 6s; that succeeds; next is SUCCEEDED; up
+	the core orders DEMOTE; next is SUCCEEDED
+
+story it is started to be promoted, and the lease ends before the core knows it
+	a new instance; the core orders PROMOTE; next is START; at 2s; that succeeds
+	the facts are settled wanted; next is FAILED; not promoted
+	at 3s; it is wanted; the core orders PROMOTE; next is PROMOTE
+
+story what cannot be demoted is stopped
+	a promoted instance; the core orders DEMOTE; next is DEMOTE
+	at 6s; that fails; next is STOP; at 7s; that fails; next is FAILED; promoted
+	at 70s; next is NOTHING; the core orders DEMOTE; next is STOP
+	at 71s; that succeeds; next is SUCCEEDED; next is START
+
+story the core gives its order up
+	a new instance; the core orders PROMOTE; next is START
+	not instance_give_up(); at 2s; next is FAILED # the start goes on, as a standby
+	the core orders DEMOTE; next is SUCCEEDED; at 3s; that succeeds; up
+	at 4s; the core orders PROMOTE; next is PROMOTE
+	instance_give_up(); at 5s; next is NOTHING; that fails; next is FAILED
+	the core orders DEMOTE; next is DEMOTE # it may be promoted
+
+story it ends by itself
+	a promoted instance; was_promoted(); next is NOTHING # the core restarts it
+	the core orders DEMOTE; next is STOP; that succeeds; next is SUCCEEDED
+	a standby; at 5s; not was_promoted(); next is STOP; that succeeds
+	next is START # the first time at once
+
+define its start fails: next is START; that fails; next is STOP; that succeeds
+
+story each failure waits for longer, but for a group that nobody has
+	a new instance; at 100s
+	for time in first second: not instance_is_down(); its start fails
+	for pause in 10s 20s 40s 80s 160s 300s
+		instance_is_down(); at (NOW.us + $pause - 1s); next is NOTHING
+		at (NOW.us + 1s); its start fails
+	set FACTS.needed=yes; at 5000s; its start fails; next is NOTHING
+	at 5001s; next is START; at 5002s; that succeeds; not instance_is_down()
+
+story the next agent knows what may be
+	a promoted instance; the agent dies; up and promoted
+	the core orders DEMOTE; next is DEMOTE; the agent dies; up and promoted
+	a new instance; next is START; the agent dies; dirty and not up; next is STOP

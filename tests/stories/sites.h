@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_SITES_H
+#define HF_TEST_STORY_SITES_H
+
+/* Two clusters of two nodes, etcd, and the line between them (docs/sites.md). */
+#include "tests/stories/look.h"
+
+#include <errno.h>
+
+#define STEP_US	  1000
+#define WORD_US	  100000
+#define ASK_US	  10000
+#define SECOND_US 1000000
+
+/* What stands in etcd. */
+struct record {
+	struct site_record site;
+	int active; /* site; -1: none */
+	unsigned int writer;
+};
+
+/* The third one is a copy of the first, which somebody has started elsewhere. */
+enum { NO_SITE = -1, A, B, COPY, SITES };
+
+struct sites {
+	struct world *w[SITES];
+	struct record record, backup, second; /* the last one is in a second etcd */
+	uint8_t strays;			      /* less 1: the site that asks the second etcd */
+	bool apart;			      /* the sites do not hear each other */
+	bool silent;	    /* they do, but none promises the other one anything, as old versions */
+	uint8_t through;    /* less 1: the only node of a site that the other one hears; 0: any */
+	bool cut[SITES][2]; /* by site and node: etcd does not answer */
+	bool down;	    /* it answers nobody */
+	bool mute[SITES];   /* it does what it is told, and says 500, every second time */
+	bool fails_over;    /* by itself */
+	uint32_t lie[2];    /* the number that a site tells, whatever it has; 0: it tells its own */
+	bool incomplete;    /* data are missing at the other site */
+	unsigned int life[SITES][2];
+	uint64_t steps, answers[SITES][2];
+};
+static struct sites both, *const w = &both;
+#define cluster(s, site) (*(s)->w[site])
+
+static void start(struct sites *s, int site, uint8_t i)
+{
+	static unsigned int lives;
+
+	s->life[site][i] = ++lives;
+	boot(s->w[site], i);
+}
+
+static void boot_site(struct sites *s, int site, uint64_t site_lease_us, uint64_t node_lease_us)
+{
+	struct world *w = world_new(2, 0);
+
+	s->w[site] = w;
+	w->config.takeover = TAKEOVER_LEASE;
+	w->config.lease_us = node_lease_us;
+	w->config.timeout_us = node_lease_us * 3 / 4;
+	w->config.nodes[0].votes = 3; /* so that one node can be lost */
+	w->config.site = w->config.groups[0].site = true;
+	w->config.site_odd = site == 1;
+	w->config.site_lease_us = site_lease_us;
+	w->config.site_margin_us = 10000;
+	w->config.site_failover_us = SECOND_US;
+	w->config.site_wait_us = 2 * SECOND_US;
+	memcpy(w->config.resources[0].name, "address", 8);
+	memcpy(w->config.resources[1].name, "program", 8);
+	for (uint8_t i = 0; i < 2; i++)
+		start(s, site, i);
+}
+
+static void story_end(bool failed)
+{
+	if (failed)
+		print_error("after %llu ms\n", (unsigned long long)w->steps);
+	for (int site = 0; site < SITES && w->w[site]; site++)
+		world_free(w->w[site]);
+	*w = (struct sites){0};
+}
+
+static struct core_site_info look(const struct sites *s, int site, uint8_t node)
+{
+	struct core_site_info info;
+
+	core_site_info(s->w[site]->core[node], s->w[site]->now, &info);
+	return info;
+}
+
+static bool lives(const struct world *w, uint8_t i)
+{
+	return w->core[i] && !w->dead[i] && !w->frozen[i];
+}
+
+/* ---- etcd ---- */
+
+static struct site_record seen_by(const struct sites *s, int site, uint8_t i)
+{
+	struct site_record r = s->record.site;
+
+	r.ours = s->record.active == site % 2;
+	r.mine = s->record.writer == s->life[site][i];
+	return r;
+}
+
+static void answer_round(struct sites *s, int site, uint8_t i);
+
+/* For the time of a question. */
+static void ask_second(struct sites *s, int site, uint8_t i)
+{
+	struct record first = s->record;
+	uint8_t strays = s->strays;
+
+	s->record = s->second;
+	s->strays = 0;
+	answer_round(s, site, i);
+	s->strays = strays;
+	s->second = s->record;
+	s->record = first;
+}
+
+static void answer_round(struct sites *s, int site, uint8_t i)
+{
+	if (s->strays == site + 1) {
+		ask_second(s, site, i);
+		return;
+	}
+	struct core_action order = s->w[site]->site[i];
+	struct core_event e = {.type = CORE_EVENT_SITE_RECORD};
+	struct site_record *r = &s->record.site;
+
+	s->w[site]->site[i].site.round = 0;
+	e.site_record.round = order.site.round;
+	e.site_record.fails_over = s->fails_over;
+	if (s->down || s->cut[site][i]) {
+		e.site_record.result = -ETIMEDOUT;
+	} else if (order.site.write && order.site.record.revision == r->revision) {
+		/* rule Z2, whatever its writer has not heard yet */
+		assert_true(order.site.record.term >= r->term || r->term > SITE_TERMS_AHEAD);
+		order.site.record.revision++;
+		*r = order.site.record;
+		s->record.writer = s->life[site][i];
+		s->record.active = r->ours ? site % 2 : 1 - site % 2;
+		e.site_record.written = true;
+	}
+	if (s->mute[site] && ++s->answers[site][i] % 2)
+		e.site_record.result = -EIO;
+	if (e.site_record.result < 0)
+		e.site_record.written = false;
+	else
+		e.site_record.record = seen_by(s, site, i);
+	step(s->w[site], i, &e);
+}
+
+/* ---- the other site ---- */
+
+static void tell(struct sites *s, int site)
+{
+	struct core_event e = {.type = CORE_EVENT_SITE_WORD};
+	struct core_site_info info;
+
+	for (uint8_t i = 0; i < 2; i++) {
+		if (!lives(s->w[site], i) || (s->through && i != s->through - 1))
+			continue;
+		info = look(s, site, i);
+		if (!info.settled)
+			continue;
+		e.site_word = (struct site_word){.term = s->lie[site] ? s->lie[site] : info.term,
+						 .role = info.role,
+						 .complete = !s->incomplete,
+						 .serves = info.serves && !info.needs};
+		for (uint8_t k = 0; k < 2; k++)
+			if (lives(s->w[1 - site], k))
+				step(s->w[1 - site], k, &e);
+		return;
+	}
+}
+
+/* Each node that needs the word of the other site asks a node there (rule Z12). */
+static void ask_word(struct sites *s, int site)
+{
+	for (uint8_t i = 0; i < 2; i++) {
+		struct world *w = s->w[site], *other = s->w[1 - site];
+		uint8_t k = s->through ? s->through - 1 : lives(other, i) ? i : 1 - i;
+		struct core_event e = {.type = CORE_EVENT_SITE_WORD};
+		struct core_site_info info;
+
+		if (!lives(w, i) || !lives(other, k) || !look(s, site, i).needs)
+			continue;
+		info = look(s, site, i);
+		e.site_word = (struct site_word){.term = info.term,
+						 .role = info.role,
+						 .complete = !s->incomplete,
+						 .needs = true};
+		step(other, k, &e);
+		info = look(s, 1 - site, k);
+		e.site_word = (struct site_word){.term = info.term,
+						 .role = info.role,
+						 .complete = !s->incomplete,
+						 .pledged_us = info.pledged_us,
+						 .asked = w->now};
+		if (info.settled)
+			step(w, i, &e);
+	}
+}
+
+/* ---- time ---- */
+
+static int serving(const struct sites *s)
+{
+	int serves = -1;
+
+	for (int site = 0; site < SITES && s->w[site]; site++) {
+		if (owner(s->w[site]) < 0)
+			continue;
+		assert_int_equal(serves, -1);
+		serves = site;
+	}
+	return serves;
+}
+
+static void pass(struct sites *s)
+{
+	for (int site = 0; site < SITES && s->w[site]; site++) {
+		run_until(s->w[site], STEP_US, NULL);
+		for (uint8_t i = 0; i < 2; i++)
+			if (s->w[site]->site[i].site.round && lives(s->w[site], i))
+				answer_round(s, site, i);
+		if (!s->apart && site < 2 && s->steps % (WORD_US / STEP_US) == 0)
+			tell(s, site);
+		if (!s->apart && !s->silent && site < 2 && s->steps % (ASK_US / STEP_US) == 0)
+			ask_word(s, site);
+		(void)serving(s);
+	}
+	s->steps++;
+}
+
+static void run(struct sites *s, uint64_t us)
+{
+	for (uint64_t t = 0; t < us; t += STEP_US)
+		pass(s);
+}
+
+static void enter(struct sites *s, int site, enum request_kind kind, bool force)
+{
+	struct core_event e = {.type = CORE_EVENT_REQUEST};
+
+	e.request.kind = (uint8_t)kind;
+	e.request.target = NODE_NONE;
+	e.request.group = UINT16_MAX;
+	e.request.ratio = force;
+	e.request.token = 1;
+	s->w[site]->last_answer = ANSWER_NONE;
+	step(s->w[site], 0, &e);
+	for (int t = 0; t < 2000 && s->w[site]->last_answer == ANSWER_NONE; t++)
+		pass(s);
+}
+
+/* The word of B, which is passive, reaches the first node of A. */
+static void pledge(struct sites *s, uint64_t us, uint64_t asked_us)
+{
+	struct core_event e = {.type = CORE_EVENT_SITE_WORD};
+
+	e.site_word = (struct site_word){.term = look(s, B, 0).term,
+					 .role = SITE_PASSIVE,
+					 .pledged_us = us,
+					 .asked = {asked_us}};
+	step(s->w[A], 0, &e);
+}
+
+static void switch_off(struct sites *s, int site, uint8_t i)
+{
+	power_off(s->w[site], i);
+}
+
+static void pair(struct sites *s, int site, bool paired)
+{
+	s->w[site]->config.site = paired;
+	for (uint8_t i = 0; i < 2; i++)
+		reconfigure(s->w[site], i);
+}
+
+static enum group_block block_at(const struct sites *s, int site)
+{
+	return group_at(s->w[site], 0, 0).blocked;
+}
+#define role_name(s, site) site_role_to_string(look(s, site, 0).role)
+
+#endif
