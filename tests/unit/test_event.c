@@ -497,6 +497,9 @@ TEST(names_of_enums)
 	assert_string_equal(request_kind_to_string(REQUEST_CONFIG), "config");
 	assert_string_equal(event_command(REQUEST_CONFIG), "config apply");
 	assert_string_equal(event_command(REQUEST_KIND_COUNT_), "unknown");
+	assert_string_equal(copy_state_to_string(COPY_WHOLE), "whole");
+	assert_string_equal(group_block_to_string(GROUP_BLOCK_STALLED), "stalled");
+	assert_string_equal(answer_code_to_string(99), "?");
 	assert_string_equal(answer_code_to_string(ANSWER_NOT_READY), "not-ready");
 	assert_string_equal(answer_code_to_string(ANSWER_TARGET_UP), "target-up");
 	assert_string_equal(answer_code_to_string(ANSWER_UNPROVEN), "unproven");
@@ -510,7 +513,7 @@ TEST(names_of_enums)
 		for (int i = 0; i < (count); i++) {                                     \
 			const char *name = to_string((enum type)i);                     \
                                                                                         \
-			assert_non_null(name);                                          \
+			assert_string_not_equal(name, "?");                             \
 			for (int j = 0; j < i; j++)                                     \
 				assert_string_not_equal(name, to_string((enum type)j)); \
 		}                                                                       \

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_CONFIGURATIONS_H
+#define HF_TEST_STORY_CONFIGURATIONS_H
+
+/* What a core says to the configuration of the world, which it does not take. */
+#include "tests/unit/core_world.h"
+
+#include <errno.h>
+
+static inline int verdict_of(int r, struct core *made)
+{
+	assert_int_equal(r < 0, !made);
+	core_free(made);
+	return r;
+}
+
+static inline int as_first(const struct world *w)
+{
+	struct core *made = NULL;
+	int r = core_new(&w->config, NULL, NULL, w->now, &made);
+
+	return verdict_of(r, made);
+}
+
+/* At n0. */
+static inline int as_next(const struct world *w)
+{
+	struct core *made = NULL;
+	int r = core_reconfigure(w->core[0], &w->config, &made);
+
+	return verdict_of(r, made);
+}
+#define paths(w, from, to) core_paths((w)->core[0], from, to)
+#define is_calm(w)	   core_is_calm((w)->core[0], (w)->now, &(ha_time){0})
+#define write_state(w)	   core_durable((w)->core[0], &(w)->next[0])
+#define regroups(w)	   core_regroups((w)->core[0], &(w)->config)
+
+#endif

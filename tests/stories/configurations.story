@@ -1,0 +1,99 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Which configuration a core takes, and which may follow which (rules C4, J1, J2, J4, J8). What a
+# cluster does with one that it takes is in reconfigure.story.
+include tests/stories/configurations.h
+
+condition no core starts with it: as_first() = -EINVAL
+define refused is $settings...: cluster of 3; configure $settings; no core starts with it
+
+story what makes no sense is refused
+	refused is n_nodes=0; refused is n_nodes=(NODES_MAX + 1); refused is self=n3
+	refused is n0.votes=0 n1.votes=0 n2.votes=0
+	refused is timeout_us=(3 * config.interval_us - 1)
+	refused is lease_us=(config.timeout_us - 1); refused is flap_limit=9
+	refused is n_groups=(GROUPS_MAX + 1); refused is n_exclusions=(EXCLUSIONS_MAX + 1)
+	refused is g0.start_after=[g1]; refused is g0.n_stop_after=(GROUP_WAITS_MAX + 1)
+	refused is g0.nodes[1]=n3; refused is r1.group=g1; refused is r1.deps=[r1]
+	refused is r1.stop_final=FINAL_ACTION_COUNT_
+
+story the limits of the stall timeout
+	cluster of 2; configure stall_timeout_us=config.timeout_us; as_first() = 0
+	configure stall_timeout_us=(config.timeout_us - 1); no core starts with it
+	configure stall_timeout_us=(UINT64_MAX / 4); no core starts with it
+
+story with an arbiter both halves could have a row of their own of a volume; and a copy needs a node
+	cluster of 2; configure r0.address=no n_volumes=1; give v0 name="db" copies={n0,n1} id=1
+	configure arbiter=yes; no core starts with it
+	configure arbiter=no v0.copies={n2}; no core starts with it
+
+story paths are known once their ends are heard
+	cluster of 3; n0.r0 = RESOURCE_OFFLINE; paths(n1,n2) = 0
+	within 500ms g0 on n0; wait 100ms; paths(n0,n1) = 1; paths(n1,n2) = 1
+
+story of a few nodes each word is read when it comes, also while nothing happens
+	cluster of 3; within 500ms g0 on n0; wait 2s; not is_calm()
+
+story of many nodes that start together none has anything to lose before there is a view
+	for count,calm in 8,no 9,yes
+		cluster of 3; configure n_nodes=$count; for n in n3..n8: give $n name="$n" votes=1
+		boot n0; wait 500ms; is_calm() = $calm
+
+story nodes are kept by name: in their rows, and as owner, target and origin of a command (P5)
+	cluster of 3; within 500ms g0 on n0; wait 200ms; disk[n0].group_intents[g0].owner = n0
+	for s in target=n1 request.incarnation=7 request.number=8 request.node=n0
+		set disk[n0].group_intents[g0].$s
+	for s in version.epoch=1 version.counter=1 incarnation=5: set disk[n0].node_intents[n0].$s
+	configure n0.name="n2" n1.name="new" n2.name="n0"; boot n0
+	n0.g0.intent.owner = n2; n0.g0.intent.request.node = n2
+	n0.g0.intent.target = nobody # it is gone
+	call write_state; next[n0].node_intents[n2].incarnation = 5; next[n0].node_names[n2] = "n0"
+
+# From here on the configuration is the next one of n0.
+define started: boot all; wait 2s; configure self=n0
+define three nodes run
+	cluster of 3; configure config_hash=0x100 objects_hash=0x100 r0.name="r0" r1.name="r1"
+	started; g0 on n0
+define $setting gets $error
+	three nodes run; configure $setting; as_next() = -$error; wait 1s; g0 on n0
+
+story what cannot follow is refused, and the core goes on
+	n1.votes=3 gets EINVAL; n2.name="other" gets EINVAL; n2.hosts=no gets EINVAL
+	n_nodes=2 gets EINVAL; self=n1 gets EINVAL; timeout_us=config.interval_us gets EINVAL
+	n1.votes=2 gets EBUSY; takeover=TAKEOVER_FENCE gets EBUSY # the others do not know of it
+
+define the votes are $votes...
+	configure n_nodes=0
+	for v in $votes
+		configure nodes[config.n_nodes].votes=$v nodes[config.n_nodes].hosts=yes
+		configure n_nodes=(config.n_nodes + 1)
+define of $count nodes votes $now... before $next... give $result
+	cluster of $count; the votes are $now; started; the votes are $next; regroups() = $result
+
+story which votes may follow which while groups run (J1, J2)
+	of 3 nodes votes 1 1 1 before 1 1 1 give 0
+	of 3 nodes votes 1 1 1 before 1 1 1 1 give 1
+	of 3 nodes votes 1 1 1 before 1 1 1 0 give 1
+	of 3 nodes votes 1 1 1 before 1 1 1 2 give -EINVAL # two of the old, three of the new
+	of 2 nodes votes 1 1 before 1 1 1 give 1
+	of 3 nodes votes 1 1 1 before 2 1 1 give 1
+	of 3 nodes votes 1 1 1 before 1 1 0 give 1
+	of 3 nodes votes 1 1 1 before 2 2 1 give -EINVAL
+	of 3 nodes votes 1 1 1 before 0 1 2 give -EINVAL
+	of 3 nodes votes 3 1 1 before 3 1 2 give -EINVAL # the first has a lease without an end
+	of 3 nodes votes 3 1 1 before 3 1 0 give 1
+	of 3 nodes votes 1 1 1 before 1 1 give -EINVAL
+
+# Which disk it is only the agent knows.
+story nodes change with the same quorum disk before and after (J4)
+	cluster of 2; configure disk_timeout_us=100ms stall_timeout_us=100ms; started
+	configure takeover=TAKEOVER_FENCE; regroups() = 1
+	configure takeover=TAKEOVER_LEASE; the votes are 1 1 1; regroups() = 1
+	configure disk_timeout_us=0; regroups() = -EINVAL
+
+story only a node that surely holds nothing is removed, and not the last but one (J8)
+	three nodes run; configure config_hash=0x200 n2.removed=yes
+	no core starts with it # with a vote
+	configure n2.votes=0; regroups() = -EADDRINUSE
+	power off n2; wait 5s; regroups() = 1
+	give n1 removed=yes votes=0; regroups() = -EINVAL
+	configure self=n1; no core starts with it # it has nothing to do there
