@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_COPY_H
+#define HF_TEST_STORY_COPY_H
+
+/* The copy of volume 7 on this node, as the program beside the agent knows it. */
+#include "volume/plan.h"
+
+#include <string.h>
+
+#define MIB (1 << 20)
+
+static struct copy copy, *const w = &copy;
+static struct volume_report TOLD, FORMER;
+static struct volume_pair_report PAIR;
+
+#define forget(c) (*(c) = (struct copy){0})
+#define news(c)	  plan_compare(&FORMER, &TOLD)
+
+static inline struct drbd *find(uint32_t id, bool site, void *userdata)
+{
+	return id == 7 && !site ? userdata : NULL;
+}
+
+static inline enum events_news take(struct copy *c, const char *event)
+{
+	char line[512];
+
+	return events_take(strcpy(line, event), find, &c->drbd);
+}
+
+static inline bool is_blank(const struct copy *c)
+{
+	static const struct drbd none;
+
+	return memcmp(&c->drbd, &none, sizeof none) == 0;
+}
+
+static inline void story_end(bool failed)
+{
+	(void)failed;
+	forget(w);
+}
+
+#endif
