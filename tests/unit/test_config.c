@@ -1,14 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Loading, deriving, ordering, hashing. What is said about bad files: test_config_golden. */
+/* Loading, deriving, ordering. What is said about bad files: test_config_golden; what follows from
+ * a file, and from a change of it: tests/stories/file_*.story. */
 
-#include "config/internal.h"
 #include "include/resource.h"
-#include "tests/unit/test.h"
-
-#include <errno.h>
-#include <string.h>
-
-static struct config_report report;
+#include "tests/unit/config_text.h"
 
 /* clang-format off */
 #define CLUSTER "cluster = { name = \"demo\"; };\n"
@@ -46,29 +41,7 @@ static struct config_report report;
 	"      on_stop_failure = \"panic\"; } ); },\n" \
 	"  { name = \"c\"; nodes = \"n1\"; }, { name = \"d\"; } );\n" \
 	"exclusions = ( { name = \"x\"; kind = \"absolute\"; groups = [ \"b\", \"d\" ]; } );\n"
-#define LAYOUT \
-	"/* layout */ cluster : { name = \"de\" \"mo\"; port = 7410; interval = \"0.1s\" }\n"
 /* clang-format on */
-
-static struct config *load(const char *text)
-{
-	struct config *config = NULL;
-	int r = config_load_text("test", text, &config, &report);
-
-	if (r < 0)
-		config_report_write(&report, "test", stderr);
-	assert_int_equal(r, 0);
-	assert_int_equal(report.errors, 0);
-	return config;
-}
-
-static bool reported(const char *words)
-{
-	for (size_t i = 0; i < report.n; i++)
-		if (strstr(report.problem[i].text, words))
-			return true;
-	return false;
-}
 
 /* ---- timing ---- */
 
@@ -167,38 +140,6 @@ TEST(defaults_agree)
 	assert_true(config->realtime);
 	assert_int_equal(config->event_records, 8192);
 	config_free(config);
-}
-
-static void expect_detection(const char *text, uint64_t us)
-{
-	struct config *config = load(text);
-
-	assert_int_equal(config->timing.detection_us, us);
-	config_free(config);
-}
-
-#define THREE                                                      \
-	"nodes = ( { name = \"n1\"; links = [ \"10.0.0.1\" ]; }, " \
-	"{ name = \"n2\"; links = [ \"10.0.0.2\" ]; }, "           \
-	"{ name = \"n3\"; links = [ \"10.0.0.3\" ]; } );\n"
-#define ADDRESS "{ type = \"fip\"; name = \"ip\"; address = \"10.0.0.9/24\"; }"
-#define PROGRAM \
-	"{ type = \"exec\"; name = \"p\"; start = [ \"/bin/true\" ]; stop = [ \"/bin/true\" ]; }"
-#define WITH(keys, resources)                                                                 \
-	"cluster = { name = \"c\"; " keys " };\n" THREE                                       \
-	"groups = ( { name = \"g\"; accept_split_brain_risk = true; resources = ( " resources \
-	" ); } );\n"
-
-/* Short only where a failover that was not needed costs little. */
-TEST(usual_detection)
-{
-	expect_detection(WITH("", ADDRESS), 250000);
-	expect_detection(WITH("", ADDRESS ", " PROGRAM), 1000000);
-	expect_detection(WITH("kernel_support = \"off\";", ADDRESS), 1000000);
-	expect_detection(WITH("interval = \"100ms\";", ADDRESS), 1000000);
-	expect_detection(WITH("timeout = \"1s\";", ADDRESS), 1000000);
-	expect_detection(WITH("lease = \"2s\";", ADDRESS), 1000000);
-	expect_detection(WITH("detection_time = \"2s\";", ADDRESS), 2000000);
 }
 
 /* The budget, by hand: what is counted twice or forgotten would show here. */
@@ -335,26 +276,6 @@ TEST(monitors_to_core)
 	config_free(config);
 }
 
-TEST(gates)
-{
-	static const char *const values[] = {"false", "true", "\"prefer\""};
-	static struct core_config core;
-	char text[2048];
-
-	for (uint8_t i = 0; i < 3; i++) {
-		(void)snprintf(text, sizeof text,
-			       CLUSTER NODES "monitors = ( { type = \"ping\"; name = \"m\"; "
-					     "addresses = \"10.0.0.254\"; gate = %s; } );",
-			       values[i]);
-		struct config *config = load(text);
-
-		config_to_core(config, 0, &core);
-		assert_int_equal(core.monitors[0].gate, i);
-		assert_int_equal(core.monitors[0].lag_us, 61000000); /* a minute between checks */
-		config_free(config);
-	}
-}
-
 TEST(mount_point)
 {
 	struct config *config =
@@ -439,29 +360,6 @@ TEST(many_monitors)
 	config_free(config);
 }
 
-/* The kernel enforces what addresses need, unless it is told not to; programs it cannot. */
-TEST(unenforced)
-{
-	struct config *config = load(CLUSTER NODES GROUPS);
-
-	assert_false(config_group_unenforced(config, 0)); /* one node: nobody takes it over */
-	assert_false(config_group_needs_kernel(config, 0));
-	assert_false(config_group_unenforced(config, 1));
-	assert_true(config_group_needs_kernel(config, 1));
-	assert_int_equal(report.n, 0);
-	config->takeover = TAKEOVER_FENCE;
-	assert_false(config_group_needs_kernel(config, 1));
-	config_free(config);
-
-	config = load("cluster = { name = \"demo\"; kernel_support = \"off\"; };\n" NODES GROUPS);
-	assert_false(config_group_unenforced(config, 0));
-	assert_true(config_group_unenforced(config, 1));
-	assert_false(config_group_needs_kernel(config, 1));
-	assert_int_equal(report.n, 1);
-	assert_true(report.problem[0].warning);
-	config_free(config);
-}
-
 /* The public check sees all parts, in a struct that no parser made. */
 TEST(check_pure)
 {
@@ -479,85 +377,6 @@ TEST(check_pure)
 }
 
 /* ---- hashes ---- */
-
-struct hashes {
-	uint64_t all, safety, objects;
-};
-
-static struct hashes hashes_of(const char *text)
-{
-	struct config *config = load(text);
-	struct hashes ret = {config->hash, config->safety_hash, config->objects_hash};
-
-	config_free(config);
-	return ret;
-}
-
-/* What differs besides the hash of everything. */
-enum { SAME, CONFIG_DIFFERS, SAFETY_DIFFERS, OBJECTS_DIFFER };
-
-static void expect_hashes(const char *text, const struct hashes *base, int expect)
-{
-	struct hashes got = hashes_of(text);
-
-	assert_int_equal(got.all != base->all, expect != SAME);
-	assert_int_equal(got.safety != base->safety, expect == SAFETY_DIFFERS);
-	assert_int_equal(got.objects != base->objects, expect == OBJECTS_DIFFER);
-}
-
-TEST(hashes)
-{
-	static const struct {
-		const char *text;
-		int expect;
-	} rows[] = {
-		{CLUSTER NODES GROUPS, SAME},
-		{LAYOUT NODES GROUPS "# end", SAME},
-		{"agent = { run_directory = \"/other\"; key_file = \"/k\"; };" CLUSTER NODES GROUPS,
-		 SAME},
-		{"agent = { run_directory = \"/run/holdfast\"; };" CLUSTER NODES GROUPS, SAME},
-		{"cluster = { name = \"demo\"; lease = \"1201ms\"; };\n" NODES GROUPS,
-		 CONFIG_DIFFERS},
-		{"agent = { realtime = false; };" CLUSTER NODES GROUPS, CONFIG_DIFFERS},
-		{"agent = { script_directory = \"/s\"; power_command = \"/p\"; };" CLUSTER NODES
-			 GROUPS,
-		 SAME},
-		{"cluster = { name = \"demo2\"; };\n" NODES GROUPS, SAFETY_DIFFERS},
-		{"cluster = { name = \"demo\"; port = 7412; };\n" NODES GROUPS, SAFETY_DIFFERS},
-		{"cluster = { name = \"demo\"; channel_port = 7412; };\n" NODES GROUPS,
-		 CONFIG_DIFFERS},
-		{CLUSTER NODES, OBJECTS_DIFFER},
-		{CLUSTER NODES GROUPS MONITORS, OBJECTS_DIFFER},
-	};
-	static const struct {
-		const char *from, *to;
-		int expect;
-	} edits[] = {
-		{"10.0.0.9/24", "10.0.0.8/24", CONFIG_DIFFERS},
-		{"10.0.0.3", "10.0.0.7", CONFIG_DIFFERS},
-		{"autostart = false", "autostart = true ", CONFIG_DIFFERS},
-		{"/bin/true", "/bin/tru ", CONFIG_DIFFERS},
-		{"votes = 3", "votes = 4", SAFETY_DIFFERS},
-		{"n2", "x2", SAFETY_DIFFERS},
-		{"witness = true;", "votes = 1;     ", SAFETY_DIFFERS},
-		{"\"g2\"", "\"g3\"", OBJECTS_DIFFER},
-		{"\"ip\"", "\"pi\"", OBJECTS_DIFFER},
-	};
-	struct hashes base = hashes_of(CLUSTER NODES GROUPS);
-
-	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
-		expect_hashes(rows[i].text, &base, rows[i].expect);
-	for (size_t i = 0; i < sizeof edits / sizeof *edits; i++) {
-		char *text = strdup(CLUSTER NODES GROUPS);
-		char *at = strstr(text, edits[i].from);
-
-		assert_non_null(at);
-		assert_int_equal(strlen(edits[i].from), strlen(edits[i].to));
-		memcpy(at, edits[i].to, strlen(edits[i].to));
-		expect_hashes(text, &base, edits[i].expect);
-		free(text);
-	}
-}
 
 /* A key that a later version has besides has its default there: it must not show in the hash. */
 TEST(defaults_are_not_hashed)
@@ -589,6 +408,47 @@ TEST(defaults_are_not_hashed)
 }
 
 /* ---- reports ---- */
+
+#define SLOW "cluster = { name = \"c\"; detection_time = \"1s\"; };\n"
+
+/* However different they are, the text stays bounded, and says how much is left out. */
+TEST(many_differences)
+{
+	struct config *from = load(SLOW NODES), *to;
+	char *text = NULL, *differences;
+	size_t size, lines = 0;
+	FILE *out = open_memstream(&text, &size);
+
+	(void)fputs(SLOW NODES "groups = ( ", out);
+	for (int g = 0; g < 16; g++) {
+		(void)fprintf(out,
+			      "%s{ name = \"g%d\"; nodes = [ \"n1\" ]; "
+			      "accept_split_brain_risk = true; resources = ( ",
+			      g ? ", " : "", g);
+		for (int i = 0; i < 32; i++)
+			(void)fprintf(out,
+				      "%s{ type = \"exec\"; name = \"r%d-%d\"; start = [ \"/a\" ]; "
+				      "stop = [ \"/b\" ]; }",
+				      i ? ", " : "", g, i);
+		(void)fputs(" ); }", out);
+	}
+	(void)fputs(" );\nmonitors = ( ", out);
+	for (int m = 0; m < MONITORS_MAX; m++)
+		(void)fprintf(out, "%s{ name = \"m%d\"; type = \"script\"; command = [ \"/a\" ]; }",
+			      m ? ", " : "", m);
+	(void)fputs(" );\n", out);
+	assert_int_equal(fclose(out), 0);
+	to = load(text);
+	differences = config_differences(from, to);
+	for (const char *s = differences; *s; s++)
+		lines += *s == '\n';
+	assert_int_equal(lines, CONFIG_DIFFERENCES_MAX + 1);
+	assert_non_null(strstr(differences, "and 40 differences more\n"));
+	free(differences);
+	free(text);
+	config_free(from);
+	config_free(to);
+}
 
 TEST(report_bounds)
 {

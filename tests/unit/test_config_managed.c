@@ -3,38 +3,13 @@
  * from it. */
 
 #include "include/copies.h"
-#include "tests/unit/test.h"
-
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include "tests/unit/config_text.h"
 
 #define FILE_PATH "tests/golden/config/good-volumes.conf"
 
-static char *read_file(void)
-{
-	static char text[8192];
-	FILE *in = fopen(FILE_PATH, "re");
-
-	assert_non_null(in);
-	text[fread(text, 1, sizeof text - 1, in)] = '\0';
-	assert_int_equal(fclose(in), 0);
-	return text;
-}
-
-static struct config *load(const char *text)
-{
-	static struct config_report report;
-	struct config *config = NULL;
-
-	if (config_load_text("test", text, &config, &report) < 0)
-		fail_msg("%s", report.problem[0].text);
-	return config;
-}
-
 TEST(own_groups)
 {
-	struct config *config = load(read_file());
+	struct config *config = load(content(FILE_PATH));
 	int db = config_find_group(config, "db");
 
 	assert_int_equal(config->n_groups, 2);
@@ -107,7 +82,7 @@ TEST(moves)
 /* What is printed, as a whole or as a file, means the same. */
 TEST(printed)
 {
-	struct config *config = load(read_file()), *again;
+	struct config *config = load(content(FILE_PATH)), *again;
 	char *whole = config_print(config), *file = config_print_file(config);
 	char *managed = config_print_managed(config);
 
@@ -151,7 +126,7 @@ TEST(join)
 /* Its heading goes and comes with it. */
 TEST(heading)
 {
-	char *text = read_file(), *joined = config_join("a = 1;\n", text), *again;
+	char *text = content(FILE_PATH), *joined = config_join("a = 1;\n", text), *again;
 
 	assert_int_equal(strncmp(joined, "a = 1;\n# Holdfast writes what follows.", 38), 0);
 	again = config_join(joined, text);

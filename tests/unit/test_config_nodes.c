@@ -3,31 +3,12 @@
 #include "include/config.h"
 #include "tests/unit/test.h"
 
-#include <errno.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <string.h>
 
-#define HEAD "cluster = { name = \"c\"; arbiter = \"10.0.0.254\"; };\n"
 #define N1   "{ name = \"n1\"; links = \"10.0.0.1\"; }"
 #define N2   "{ name = \"n2\"; links = \"10.0.0.2\"; }"
 #define N3   "{ name = \"n3\"; links = \"10.0.0.3\"; }"
 #define GONE "{ name = \"n2\"; removed = true; }"
-#define IP   "resources = ( { type = \"fip\"; name = \"ip\"; address = \"10.0.0.9\"; } );"
-
-static struct config_report report;
-
-/* What is wrong with it, or "". */
-static const char *load(const char *text, struct config **ret)
-{
-	*ret = NULL;
-	if (config_load_text("test", text, ret, &report) >= 0)
-		return "";
-	for (size_t i = 0; i < report.n; i++)
-		if (!report.problem[i].warning)
-			return report.problem[i].text;
-	return "?";
-}
 
 /* Behind the last one, whatever else there is. */
 TEST(added_node)
@@ -110,56 +91,5 @@ TEST(one_more_group)
 		_cleanup_free_ char *next = config_add_group(cases[i][0], "NEW");
 
 		assert_string_equal(next, cases[i][1]);
-	}
-}
-
-/* It has a number, and nothing else. */
-TEST(removed)
-{
-	static struct core_config core;
-	struct config *config;
-
-	assert_string_equal(load(HEAD "nodes = ( " N1 ", " GONE ", " N3 " );\n"
-				      "groups = ( { name = \"a\"; nodes = [ \"n2\", \"n3\" ]; " IP
-				      " }, { name = \"b\"; } );\n",
-				 &config),
-			    "");
-	assert_int_equal(config->n_nodes, 3);
-	assert_int_equal(config_count_nodes(config), 2);
-	assert_ptr_equal(config_node(config, 1), &config->nodes[2]);
-	assert_null(config_node(config, 2));
-	assert_int_equal(config_find_node(config, "n2"), -ENOENT);
-	assert_int_equal(config_find_place(config, "n2"), 1);
-	assert_int_equal(config->groups[0].n_nodes, 1);
-	assert_int_equal(config->groups[0].nodes[0], 2);
-	assert_int_equal(config->groups[1].n_nodes, 2);
-	assert_true(config_has_arbiter(config)); /* they are two */
-	config_to_core(config, 2, &core);
-	assert_true(core.nodes[1].removed && !core.nodes[1].votes && core.arbiter);
-	(void)config_free(config);
-}
-
-TEST(removed_refusals)
-{
-	static const struct {
-		const char *text, *why;
-	} cases[] = {
-		{"nodes = ( " N1 ", " GONE ", " N3 " );\n"
-		 "groups = ( { name = \"a\"; nodes = [ \"n2\" ]; " IP " } );\n",
-		 "nodes has only nodes that were removed"},
-		{"nodes = ( " N1 ", { name = \"n2\"; links = \"10.0.0.2\"; removed = true; } );\n",
-		 "only its name is used"},
-		{"nodes = ( " N1 ", " GONE ", " N2 " );\n", "has the same name"},
-	};
-	struct config *config;
-
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		_cleanup_free_ char *text = NULL;
-		const char *why;
-
-		assert_true(asprintf(&text, "%s%s", HEAD, cases[i].text) > 0);
-		why = load(text, &config);
-		if (!strstr(why, cases[i].why))
-			fail_msg("case %zu: %s", i, why);
 	}
 }

@@ -1,12 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What the configuration offers to others: its objects, pieces of its text, checks of theirs. */
 #include "include/config_key.h"
-#include "tests/unit/test.h"
-
-#include <errno.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <string.h>
+#include "tests/unit/config_text.h"
 
 #define TEXT                                                                                   \
 	"cluster = { name = \"c\"; };\n"                                                       \
@@ -14,16 +9,6 @@
 	"\"10.0.0.2\"; },\n  { name = \"n3\"; links = \"10.0.0.3\"; } );\n"                    \
 	"groups = ( { name = \"g\"; resources = ( { type = \"fip\"; name = \"ip\"; address = " \
 	"\"10.0.0.9\"; } ); }, { name = \"h\"; } );\n"
-
-static struct config_report report;
-
-static struct config *load(void)
-{
-	struct config *config = NULL;
-
-	assert_int_equal(config_load_text("test", TEXT, &config, &report), 0);
-	return config;
-}
 
 /* `key` puts something into it: its text. */
 static char *printed(void (*put)(struct config_slot *slot), int depth)
@@ -99,7 +84,7 @@ TEST(put)
 
 TEST(objects)
 {
-	struct config *config = load();
+	struct config *config = load(TEXT);
 
 	assert_string_equal(config_section_to_string(CONFIG_GROUP), "group");
 	assert_ptr_equal(config_object(config, CONFIG_NODE, 1), &config->nodes[1]);
@@ -116,7 +101,7 @@ TEST(objects)
 /* Object by object it is the same text as in one go. */
 TEST(pieces)
 {
-	struct config *config = load();
+	struct config *config = load(TEXT);
 	struct config_place place = {0};
 	struct config_printer printer = {.config = config};
 	char *whole = config_print(config), *text = NULL;
@@ -183,7 +168,7 @@ TEST(texts)
 /* With name and line of what it is about. */
 TEST(about)
 {
-	struct config *config = load();
+	struct config *config = load(TEXT);
 
 	memset(&report, 0, sizeof report);
 	config_error(&report, CONFIG_NODE, &config->nodes[2], "%d legs", 3);

@@ -2,10 +2,7 @@
 /* Property: whatever is accepted, its print is accepted, means the same and prints the same; and
  * resources stand behind what they depend on. Random configurations from fixed seeds. */
 
-#include "config/internal.h"
-#include "tests/unit/test.h"
-
-#include <string.h>
+#include "tests/unit/config_text.h"
 
 #define SEEDS 300
 
@@ -237,20 +234,6 @@ static void check_order(const struct config *config)
 			assert_true(config->resources[resource->deps[k]].group == resource->group);
 		}
 	}
-}
-
-static struct config *load(const char *text)
-{
-	static struct config_report report;
-	struct config *config = NULL;
-	int r = config_load_text("random", text, &config, &report);
-
-	if (r < 0) {
-		fputs(text, stderr);
-		config_report_write(&report, "random", stderr);
-	}
-	assert_int_equal(r, 0);
-	return config;
 }
 
 TEST(print_parses_back)

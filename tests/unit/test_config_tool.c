@@ -1,16 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Configuration files on disk: what config_load() sees of them, and `config check`. */
 
-#include "config/internal.h"
 #include "include/deciders.h"
 #include "include/resource.h"
 #include "resource/types.h"
-#include "tests/unit/test.h"
+#include "tests/unit/config_text.h"
 #include "tools/tools.h"
 
-#include <errno.h>
 #include <jansson.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sysexits.h>
 
@@ -21,7 +18,6 @@
 
 static char folder[] = "/tmp/test-config-XXXXXX";
 static char path[64], out_path[64], err_path[64];
-static struct config_report report;
 
 static int make_folder(void **state)
 {
@@ -56,14 +52,6 @@ static void put(const void *data, size_t n, mode_t mode)
 static void put_text(const char *text)
 {
 	put(text, strlen(text), 0600);
-}
-
-static bool reported(const char *words)
-{
-	for (size_t i = 0; i < report.n; i++)
-		if (strstr(report.problem[i].text, words))
-			return true;
-	return false;
 }
 
 TEST(load_files)
@@ -133,6 +121,53 @@ TEST(surroundings)
 	assert_int_equal(report.n, 6);
 	assert_true(reported("other users can change this file"));
 	config = config_free(config);
+}
+
+TEST(secret_names)
+{
+	static const char *const secret[] = {
+		"password", "passwd",	  "snmp_priv_passwd", "passphrase", "Community", "api_key",
+		"apikey",   "secret_key", "hexadecimal_kg",   "k_g",	    "apitoken"};
+	static const char *const plain[] = {
+		"ip",	      "key",	       "key_value", "password_file", "plug",
+		"token_file", "passwd_script", "username",  "identity_file"};
+
+	for (size_t i = 0; i < sizeof secret / sizeof *secret; i++)
+		assert_true(config_names_secret(secret[i], strlen(secret[i])));
+	for (size_t i = 0; i < sizeof plain / sizeof *plain; i++)
+		assert_false(config_names_secret(plain[i], strlen(plain[i])));
+}
+
+/* What is missing or open on this machine is said, and does not stop it. */
+TEST(secrets_here)
+{
+	char file[] = "/tmp/test-secret-XXXXXX", text[512];
+	int fd = mkstemp(file);
+	struct config *config;
+
+	assert_true(fd >= 0);
+	(void)close(fd);
+	(void)snprintf(text, sizeof text,
+		       GOOD "fencing = { devices = ( { name = \"a\"; agent = \"/bin/true\"; "
+			    "secrets = { password = \"%s\"; x = \"/none/such\"; y = \"/\"; }; }, "
+			    "{ name = \"b\"; agent = \"fence_none_such\"; } ); };\n",
+		       file);
+	config = load(text);
+	assert_int_equal(chmod(file, 0640), 0);
+	memset(&report, 0, sizeof report);
+	config_check_surroundings(config, 0600, &report);
+	assert_int_equal(report.errors, 0);
+	assert_int_equal(report.n, 4);
+	assert_true(reported("other users can read"));
+	assert_true(reported("/none/such: No such file"));
+	assert_true(reported("not a regular file"));
+	assert_true(reported("agent = \"fence_none_such\" cannot be executed on this machine"));
+	assert_int_equal(chmod(file, 0600), 0);
+	memset(&report, 0, sizeof report);
+	config_check_surroundings(config, 0600, &report);
+	assert_int_equal(reported("other users can read"), geteuid() != 0);
+	config_free(config);
+	(void)unlink(file);
 }
 
 #define ADM(name, more)                                                                         \
@@ -332,17 +367,6 @@ TEST(check_storage)
 	assert_int_equal(report.errors, 0);
 	(void)config_free(from);
 	(void)config_free(to);
-}
-
-static char *content(const char *file)
-{
-	static char text[65536];
-	FILE *in = fopen(file, "r");
-
-	assert_non_null(in);
-	text[fread(text, 1, sizeof text - 1, in)] = '\0';
-	fclose(in);
-	return text;
 }
 
 TEST(check_text)

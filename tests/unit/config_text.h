@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_CONFIG_TEXT_H
+#define HF_TEST_CONFIG_TEXT_H
+
+/* Configurations from texts, and what was said about the last one. */
+#include "config/internal.h"
+#include "tests/unit/test.h"
+
+#include <errno.h>
+#include <string.h>
+
+static struct config_report report;
+
+/* It has to be accepted. */
+static inline struct config *load(const char *text)
+{
+	struct config *config = NULL;
+
+	if (config_load_text("test", text, &config, &report) < 0) {
+		config_report_write(&report, "test", stderr);
+		fail_msg("this is refused:\n%s", text);
+	}
+	assert_int_equal(report.errors, 0);
+	return config;
+}
+
+static inline bool reported(const char *words)
+{
+	for (size_t i = 0; i < report.n; i++)
+		if (strstr(report.problem[i].text, words))
+			return true;
+	return false;
+}
+
+/* Of a file; good until the next call. */
+static inline char *content(const char *path)
+{
+	static char text[CONFIG_FILE_MAX + 1];
+	FILE *in = fopen(path, "re");
+
+	if (!in)
+		fail_msg("%s: %s", path, strerror(errno));
+	text[fread(text, 1, sizeof text - 1, in)] = '\0';
+	assert_int_equal(fclose(in), 0);
+	return text;
+}
+
+#endif
