@@ -10,24 +10,10 @@
 #define STEPS_MAX 4000
 
 static char path[64];
-
-static int setup(void **state)
-{
-	int fd;
-
-	(void)state;
-	(void)strcpy(path, "/tmp/hf-trace-XXXXXX");
-	fd = mkstemp(path);
-	assert_true(fd >= 0);
-	(void)close(fd);
-	return 0;
-}
-
-static int teardown(void **state)
-{
-	(void)state;
-	return unlink(path);
-}
+static struct trace_start written, back; /* what a trace begins with, and what is read of that */
+static struct trace *trace;
+static struct trace_reader *reader;
+static struct trace_entry entry;
 
 static void make_objects(struct core_config *c)
 {
@@ -171,105 +157,90 @@ static void make_start(struct trace_start *start)
 	make_durable(start);
 }
 
-/* Byte by byte as they are written: padding does not count. */
-static void assert_same_config(const struct core_config *a, const struct core_config *b,
-			       const bool *leftovers)
+static int setup(void **)
 {
-	static uint8_t x[TRACE_ENTRY_MAX], y[TRACE_ENTRY_MAX];
-	struct codec wx = codec_writer(x, sizeof x), wy = codec_writer(y, sizeof y);
-	struct hb_limits ignored;
+	int fd = mkstemp(strcpy(path, "/tmp/hf-trace-XXXXXX"));
 
-	trace_code_config(&wx, codec_source(a), codec_source(leftovers), &ignored);
-	trace_code_config(&wy, codec_source(b), codec_source(leftovers), &ignored);
-	assert_false(wx.bad || wy.bad);
-	assert_int_equal(wx.at - x, wy.at - y);
-	assert_memory_equal(x, y, (size_t)(wx.at - x));
+	make_start(&written);
+	return close(fd);
+}
+
+static int teardown(void **)
+{
+	reader = trace_close(reader);
+	return unlink(path);
+}
+
+static void begin_trace(void)
+{
+	assert_int_equal(trace_new(path, &written, &trace), 0);
+}
+
+/* Ends the trace, and returns what trace_open() says of it. */
+static int reopen(void)
+{
+	trace_free(trace);
+	reader = trace_close(reader);
+	return trace_open(path, &back, &reader);
+}
+
+static void expect_start(void)
+{
+	begin_trace();
+	assert_int_equal(reopen(), 0);
+	assert_memory_equal(&back.config, &written.config, sizeof back.config);
+	assert_memory_equal(back.leftovers, written.leftovers, sizeof back.leftovers);
+	assert_int_equal(back.now.us, written.now.us);
+	assert_int_equal(back.has_durable, written.has_durable);
+	assert_int_equal(trace_next(reader, &entry), 0);
 }
 
 TEST(start, setup, teardown)
 {
-	struct trace_start *in = calloc(1, sizeof *in), *out = calloc(1, sizeof *out);
-	struct trace *trace;
-	struct trace_reader *reader;
-	struct trace_entry entry;
-
-	make_start(in);
-	assert_int_equal(trace_new(path, in, &trace), 0);
-	trace_free(trace);
-	assert_int_equal(trace_open(path, out, &reader), 0);
-	assert_memory_equal(&out->config, &in->config, sizeof in->config);
-	assert_memory_equal(&out->durable, &in->durable, sizeof in->durable);
-	assert_memory_equal(out->leftovers, in->leftovers, sizeof in->leftovers);
-	assert_true(out->has_durable);
-	assert_int_equal(out->now.us, in->now.us);
-	assert_int_equal(trace_next(reader, &entry), 0);
-	trace_close(reader);
-	in->has_durable = false;
-	assert_int_equal(trace_new(path, in, &trace), 0);
-	trace_free(trace);
-	assert_int_equal(trace_open(path, out, &reader), 0);
-	assert_false(out->has_durable);
-	trace_close(reader);
-	free(in);
-	free(out);
+	expect_start();
+	assert_memory_equal(&back.durable, &written.durable, sizeof back.durable);
+	written.has_durable = false;
+	expect_start();
+	written.config.nodes[1].n_fence_levels = FENCE_LEVELS_MAX + 1;
+	begin_trace();
+	assert_int_equal(reopen(), -EBADMSG);
 }
 
-/* Of test_events(): what devices, checks and the network had to say. */
-static void check_report(const struct core_event *event)
+/* The largest one there can be fits into an entry. */
+TEST(largest_config, setup, teardown)
 {
-	if (event->type == CORE_EVENT_MONITOR) {
-		assert_int_equal(event->monitor.monitor, 1);
-		assert_int_equal(event->monitor.status, MONITOR_ERROR);
-		assert_string_equal(event->monitor.text, "no answer");
-	}
-	if (event->type == CORE_EVENT_FENCED)
-		assert_true(event->fenced.incarnation == 12 && event->fenced.since.us == 990);
-	if (event->type == CORE_EVENT_FENCE_DONE) {
-		assert_true(event->fence_done.operation == 0xfffffff1);
-		assert_int_equal(event->fence_done.result, RESOURCE_RESULT_TIMEOUT);
-		assert_string_equal(event->fence_done.text, "still on");
-	}
-	if (event->type == CORE_EVENT_FENCE_CHECK) {
-		assert_int_equal(event->fence_check.target, 1);
-		assert_int_equal(event->fence_check.check, FENCE_CHECK_ERROR);
-		assert_string_equal(event->fence_check.text, "wrong password");
-	}
-	if (event->type == CORE_EVENT_OBSTACLE) {
-		assert_int_equal(event->obstacle.group, 0);
-		assert_int_equal(event->obstacle.obstacle, OBSTACLE_LINK);
-		assert_string_equal(event->obstacle.text, "no carrier");
-	}
-	if (event->type == CORE_EVENT_FOUND) {
-		assert_int_equal(event->found.resource, 1);
-		assert_int_equal(event->found.found, FOUND_RUNNING);
-		assert_string_equal(event->found.text, "by hand");
-	}
-	if (event->type == CORE_EVENT_ARBITER)
-		assert_int_equal(event->arbiter.asked.us, 5);
-	if (event->type == CORE_EVENT_ASKED) {
-		assert_true(event->asked.operation == 7 && event->asked.result == ASKED_ANSWERED);
-		assert_string_equal(event->asked.text, "02:00:00:00:00:01");
-	}
-}
+	struct core_config *c = &written.config;
 
-static void check_request(struct core_event *read, const struct core_event *written)
-{
-	const char *text = written->request.text;
-
-	assert_string_equal(read->request.text, text ? text : "");
-	read->request.text = text;
-	assert_memory_equal(&read->request, &written->request, sizeof read->request);
-}
-
-static void check_ready(const struct core_event *e)
-{
-	assert_true(e->config_ready.hash == 0xfedcba9876543210 && e->config_ready.given_up &&
-		    e->config_ready.regroups && e->config_ready.fences &&
-		    e->config_ready.removes == 4);
+	c->n_nodes = NODES_MAX;
+	c->n_groups = GROUPS_MAX;
+	c->n_resources = RESOURCES_MAX;
+	c->n_monitors = MONITORS_MAX;
+	c->n_exclusions = EXCLUSIONS_MAX;
+	c->n_volumes = VOLUMES_MAX;
+	for (unsigned int i = 0; i < NODES_MAX; i++) {
+		c->nodes[i] = c->nodes[1];
+		c->nodes[i].n_fence_levels = FENCE_LEVELS_MAX;
+	}
+	for (unsigned int i = 0; i < GROUPS_MAX; i++) {
+		c->groups[i] = c->groups[0];
+		c->groups[i].n_nodes = NODES_MAX;
+		c->groups[i].n_start_after = c->groups[i].n_stop_after = GROUP_WAITS_MAX;
+		(void)strcpy(c->groups[i].name, c->nodes[1].name);
+	}
+	for (unsigned int i = 0; i < RESOURCES_MAX; i++) {
+		c->resources[i] = c->resources[0];
+		c->resources[i].n_deps = DEPS_MAX;
+		(void)strcpy(c->resources[i].name, c->nodes[1].name);
+	}
+	for (unsigned int i = 0; i < MONITORS_MAX; i++) {
+		c->monitors[i] = c->monitors[0];
+		(void)strcpy(c->monitors[i].name, c->nodes[1].name);
+	}
+	expect_start();
 }
 
 /* The queue of the agent keeps the text of each event that has one. */
-TEST(texts, setup, teardown)
+TEST(texts)
 {
 	struct core_event event = {.type = CORE_EVENT_TICK};
 
@@ -280,205 +251,112 @@ TEST(texts, setup, teardown)
 	assert_ptr_equal(trace_event_text(&event), &event.site_record.text);
 }
 
+/* Each field of its own value, so that none can stand for another. */
+#define ANSWER                                                                          \
+	.incarnation = 1, .stamp = {2}, .from_incarnation = 3, .token = UINT64_MAX - 4, \
+	.lease_us = 5, .lease_epoch = 6, .progress = 7, .age_us = 8, .from = 1
+static const struct disk_beat beats[2] = {
+	{.incarnation = 1,
+	 .number = 2,
+	 .claim = 3,
+	 .hold_us = 4,
+	 .renewal = 5,
+	 .epoch = 6,
+	 .installed = 7,
+	 .heard = 8,
+	 .mode = NODE_MODE_ONLINE,
+	 .empty = true},
+	{.incarnation = 9, .fit = true},
+};
+static const struct core_event samples[] = {
+	{.type = CORE_EVENT_TICK},
+	{.type = CORE_EVENT_PERSISTED, .persisted = {.generation = 77, .result = -ENOSPC}},
+	{.type = CORE_EVENT_RESOURCE_DONE,
+	 .resource_done = {0xfffffff0, RESOURCE_RESULT_FAILED, "exit status 3"}},
+	{.type = CORE_EVENT_RESOURCE_DONE, .resource_done = {1, RESOURCE_RESULT_OK, NULL}},
+	{.type = CORE_EVENT_RESOURCE_LOST, .resource_lost = {1, "gone"}},
+	{.type = CORE_EVENT_REQUEST,
+	 .request = {.kind = REQUEST_GROUP_MOVE, .target = NODE_NONE, .token = 1ULL << 40}},
+	{.type = CORE_EVENT_REQUEST,
+	 .request = {.kind = REQUEST_NODE_STOP, .target = 1, .token = 2}},
+	{.type = CORE_EVENT_REQUEST,
+	 .request = {REQUEST_MONITOR_FAIL, NODE_NONE, UINT16_MAX, 1, 0, 0, 3, "root"}},
+	{.type = CORE_EVENT_REQUEST,
+	 .request = {REQUEST_RATIO_SET, NODE_NONE, 0, 0, 20, 60000000, 4, NULL}},
+	{.type = CORE_EVENT_MONITOR, .monitor = {1, MONITOR_ERROR, "no answer"}},
+	{.type = CORE_EVENT_SCRIPT_DONE, .script_done = {9, true, NULL}},
+	{.type = CORE_EVENT_CONFIG_READY,
+	 .config_ready = {0xfedcba9876543210, true, true, true, 4}},
+	{.type = CORE_EVENT_FENCED, .fenced = {1, 12, {990}}},
+	{.type = CORE_EVENT_LEAVE},
+	{.type = CORE_EVENT_STAY_STOPPED},
+	{.type = CORE_EVENT_FENCE_DONE,
+	 .fence_done = {0xfffffff1, RESOURCE_RESULT_TIMEOUT, "still on"}},
+	{.type = CORE_EVENT_FENCE_CHECK, .fence_check = {1, FENCE_CHECK_ERROR, "wrong password"}},
+	{.type = CORE_EVENT_REQUEST, .request = {.kind = REQUEST_FENCE_CONFIRM, .target = 1}},
+	{.type = CORE_EVENT_OBSTACLE, .obstacle = {0, OBSTACLE_LINK, 300000, "no carrier"}},
+	{.type = CORE_EVENT_FOUND, .found = {1, FOUND_RUNNING, "by hand"}},
+	{.type = CORE_EVENT_ARBITER, .arbiter = {{5}}},
+	{.type = CORE_EVENT_ASKED, .asked = {7, ASKED_ANSWERED, "02:00:00:00:00:01"}},
+	{.type = CORE_EVENT_PROBE_ANSWER, .probe = {{ANSWER, .grant = true}, 7}},
+	{.type = CORE_EVENT_PROBE_ANSWER, .probe = {{ANSWER, .gone = true}, 0}},
+	{.type = CORE_EVENT_PROBE_ANSWER, .probe = {{ANSWER, .leased = true}, 0}},
+	{.type = CORE_EVENT_KERNEL, .kernel = {9, {{10}, {UINT64_MAX}}, 11, 1}},
+	{.type = CORE_EVENT_KERNEL, .kernel = {12, {{13}, {14}}, 0, NODE_NONE}},
+	{.type = CORE_EVENT_TAKEN_BACK, .taken_back = {15, {{16}, {17}}}},
+	{.type = CORE_EVENT_DISK_ROWS, .disk_rows = {&written.durable}},
+	{.type = CORE_EVENT_DISK, .disk = {.round = 10, .beats = beats, .order = {11, 1}}},
+	{.type = CORE_EVENT_DISK, .disk = {.round = 12, .result = -EIO, .text = "gone"}},
+	{.type = CORE_EVENT_VOLUME,
+	 .volume = {.copy = COPY_PARTIAL,
+		    .percent = 40,
+		    .frozen = true,
+		    .change = 1,
+		    .leave = 2,
+		    .connected = 2,
+		    .in_sync = 2,
+		    .promoted = 1,
+		    .wall_s = 1ULL << 40}},
+};
+#define SAMPLES (sizeof samples / sizeof *samples)
+
+/* What `got` points to is compared first, and the pointer is then that of `sample`. */
+static void assert_same_event(struct core_event *got, const struct core_event *sample)
+{
+	const char **text = trace_event_text(got);
+
+	assert_int_equal(got->type, sample->type);
+	if (text) {
+		const char *own = *trace_event_text(codec_source(sample));
+
+		assert_string_equal(*text, own ? own : "");
+		*text = own;
+	}
+	if (got->type == CORE_EVENT_DISK_ROWS) {
+		assert_memory_equal(got->disk_rows.state, &written.durable, sizeof written.durable);
+		got->disk_rows = sample->disk_rows;
+	}
+	if (got->type == CORE_EVENT_DISK) {
+		if (sample->disk.beats)
+			assert_memory_equal(got->disk.beats, beats, sizeof beats);
+		got->disk.beats = sample->disk.beats;
+	}
+	assert_memory_equal(got, sample, sizeof *got);
+}
+
 TEST(events, setup, teardown)
 {
-	static const struct core_event events[] = {
-		{.type = CORE_EVENT_TICK},
-		{.type = CORE_EVENT_PERSISTED, .persisted = {.generation = 77, .result = -ENOSPC}},
-		{.type = CORE_EVENT_RESOURCE_DONE,
-		 .resource_done = {0xfffffff0, RESOURCE_RESULT_FAILED, "exit status 3"}},
-		{.type = CORE_EVENT_RESOURCE_DONE, .resource_done = {1, RESOURCE_RESULT_OK, NULL}},
-		{.type = CORE_EVENT_RESOURCE_LOST, .resource_lost = {1, "gone"}},
-		{.type = CORE_EVENT_REQUEST,
-		 .request = {.kind = REQUEST_GROUP_MOVE, .target = NODE_NONE, .token = 1ULL << 40}},
-		{.type = CORE_EVENT_REQUEST,
-		 .request = {.kind = REQUEST_NODE_STOP, .target = 1, .token = 2}},
-		{.type = CORE_EVENT_REQUEST,
-		 .request = {REQUEST_MONITOR_FAIL, NODE_NONE, UINT16_MAX, 1, 0, 0, 3, "root"}},
-		{.type = CORE_EVENT_REQUEST,
-		 .request = {REQUEST_RATIO_SET, NODE_NONE, 0, 0, 20, 60000000, 4, NULL}},
-		{.type = CORE_EVENT_MONITOR, .monitor = {1, MONITOR_ERROR, "no answer"}},
-		{.type = CORE_EVENT_SCRIPT_DONE, .script_done = {9, true, NULL}},
-		{.type = CORE_EVENT_CONFIG_READY,
-		 .config_ready = {0xfedcba9876543210, true, true, true, 4}},
-		{.type = CORE_EVENT_FENCED, .fenced = {1, 12, {990}}},
-		{.type = CORE_EVENT_LEAVE},
-		{.type = CORE_EVENT_STAY_STOPPED},
-		{.type = CORE_EVENT_FENCE_DONE,
-		 .fence_done = {0xfffffff1, RESOURCE_RESULT_TIMEOUT, "still on"}},
-		{.type = CORE_EVENT_FENCE_CHECK,
-		 .fence_check = {1, FENCE_CHECK_ERROR, "wrong password"}},
-		{.type = CORE_EVENT_REQUEST,
-		 .request = {.kind = REQUEST_FENCE_CONFIRM, .target = 1}},
-		{.type = CORE_EVENT_OBSTACLE, .obstacle = {0, OBSTACLE_LINK, 300000, "no carrier"}},
-		{.type = CORE_EVENT_FOUND, .found = {1, FOUND_RUNNING, "by hand"}},
-		{.type = CORE_EVENT_ARBITER, .arbiter = {{5}}},
-		{.type = CORE_EVENT_ASKED, .asked = {7, ASKED_ANSWERED, "02:00:00:00:00:01"}},
-	};
-	const size_t n = sizeof events / sizeof events[0];
-	struct trace_start *start = calloc(1, sizeof *start);
-	struct trace *trace;
-	struct trace_reader *reader;
-	struct trace_entry e;
-
-	make_start(start);
-	assert_int_equal(trace_new(path, start, &trace), 0);
-	for (size_t i = 0; i < n; i++)
-		trace_event(trace, (ha_time){1000 + i}, &events[i]);
-	trace_free(trace);
-	assert_int_equal(trace_open(path, start, &reader), 0);
-	for (size_t i = 0; i < n; i++) {
-		assert_int_equal(trace_next(reader, &e), 1);
-		assert_int_equal(e.now.us, 1000 + i);
-		assert_int_equal(e.event.type, events[i].type);
-		if (e.event.type == CORE_EVENT_PERSISTED)
-			assert_int_equal(e.event.persisted.result, -ENOSPC);
-		if (e.event.type == CORE_EVENT_RESOURCE_DONE)
-			assert_string_equal(e.event.resource_done.text,
-					    i == 2 ? "exit status 3" : "");
-		if (e.event.type == CORE_EVENT_RESOURCE_LOST)
-			assert_string_equal(e.event.resource_lost.text, "gone");
-		if (e.event.type == CORE_EVENT_REQUEST)
-			check_request(&e.event, &events[i]);
-		if (e.event.type == CORE_EVENT_SCRIPT_DONE)
-			assert_true(e.event.script_done.operation == 9 && e.event.script_done.ok);
-		if (e.event.type == CORE_EVENT_CONFIG_READY)
-			check_ready(&e.event);
-		check_report(&e.event);
+	begin_trace();
+	for (size_t i = 0; i < SAMPLES; i++)
+		trace_event(trace, (ha_time){1000 + i}, &samples[i]);
+	assert_int_equal(reopen(), 0);
+	for (size_t i = 0; i < SAMPLES; i++) {
+		assert_int_equal(trace_next(reader, &entry), 1);
+		assert_int_equal(entry.now.us, 1000 + i);
+		assert_null(entry.config);
+		assert_same_event(&entry.event, &samples[i]);
 	}
-	assert_int_equal(trace_next(reader, &e), 0);
-	trace_close(reader);
-	free(start);
-}
-
-/* Each field of its own value, so that none can stand for another. */
-TEST(kernel_events, setup, teardown)
-{
-	const struct probe_answer answer = {.incarnation = 1,
-					    .stamp = {2},
-					    .from_incarnation = 3,
-					    .token = UINT64_MAX - 4,
-					    .lease_us = 5,
-					    .lease_epoch = 6,
-					    .progress = 7,
-					    .age_us = 8,
-					    .from = 1};
-	struct core_event events[] = {
-		{.type = CORE_EVENT_PROBE_ANSWER, .probe = {answer, 7}},
-		{.type = CORE_EVENT_PROBE_ANSWER, .probe = {answer, 0}},
-		{.type = CORE_EVENT_PROBE_ANSWER, .probe = {answer, 0}},
-		{.type = CORE_EVENT_KERNEL, .kernel = {9, {{10}, {UINT64_MAX}}, 11, 1}},
-		{.type = CORE_EVENT_KERNEL, .kernel = {12, {{13}, {14}}, 0, NODE_NONE}},
-		{.type = CORE_EVENT_TAKEN_BACK, .taken_back = {15, {{16}, {17}}}},
-	};
-	struct trace_start *start = calloc(1, sizeof *start);
-	struct trace *trace;
-	struct trace_reader *reader;
-	struct trace_entry e;
-
-	events[0].probe.answer.grant = true;
-	events[1].probe.answer.gone = true;
-	events[2].probe.answer.leased = true;
-	make_start(start);
-	assert_int_equal(trace_new(path, start, &trace), 0);
-	for (size_t i = 0; i < sizeof events / sizeof *events; i++)
-		trace_event(trace, start->now, &events[i]);
-	trace_free(trace);
-	assert_int_equal(trace_open(path, start, &reader), 0);
-	for (size_t i = 0; i < sizeof events / sizeof *events; i++) {
-		assert_int_equal(trace_next(reader, &e), 1);
-		assert_int_equal(e.event.type, events[i].type);
-		if (e.event.type == CORE_EVENT_PROBE_ANSWER) {
-			assert_memory_equal(&e.event.probe.answer, &events[i].probe.answer,
-					    sizeof answer);
-			assert_int_equal(e.event.probe.link, events[i].probe.link);
-		} else if (e.event.type == CORE_EVENT_KERNEL) {
-			assert_memory_equal(&e.event.kernel, &events[i].kernel,
-					    offsetof(struct core_event, kernel.refused_by) + 1 -
-						    offsetof(struct core_event, kernel));
-		} else {
-			assert_memory_equal(&e.event.taken_back, &events[i].taken_back,
-					    sizeof e.event.taken_back);
-		}
-	}
-	assert_int_equal(trace_next(reader, &e), 0);
-	trace_close(reader);
-	free(start);
-}
-
-TEST(disk_events, setup, teardown)
-{
-	const struct disk_beat beats[2] = {{.incarnation = 1,
-					    .number = 2,
-					    .claim = 3,
-					    .hold_us = 4,
-					    .renewal = 5,
-					    .epoch = 6,
-					    .installed = 7,
-					    .heard = 8,
-					    .mode = NODE_MODE_ONLINE,
-					    .empty = true},
-					   {.incarnation = 9, .fit = true}};
-	struct trace_start *start = calloc(1, sizeof *start);
-	struct trace *trace;
-	struct trace_reader *reader;
-	struct trace_entry e;
-
-	make_start(start);
-	assert_int_equal(trace_new(path, start, &trace), 0);
-	trace_event(
-		trace, start->now,
-		&(struct core_event){.type = CORE_EVENT_DISK_ROWS, .disk_rows = {&start->durable}});
-	trace_event(trace, start->now,
-		    &(struct core_event){.type = CORE_EVENT_DISK,
-					 .disk = {.round = 10, .beats = beats, .order = {11, 1}}});
-	trace_event(trace, start->now,
-		    &(struct core_event){.type = CORE_EVENT_DISK,
-					 .disk = {.round = 12, .result = -EIO, .text = "gone"}});
-	trace_free(trace);
-	assert_int_equal(trace_open(path, start, &reader), 0);
-	assert_int_equal(trace_next(reader, &e), 1);
-	assert_int_equal(e.event.type, CORE_EVENT_DISK_ROWS);
-	assert_memory_equal(e.event.disk_rows.state, &start->durable, sizeof start->durable);
-	assert_int_equal(trace_next(reader, &e), 1);
-	assert_true(e.event.disk.round == 10 && e.event.disk.result == 0);
-	assert_true(e.event.disk.order.incarnation == 11 && e.event.disk.order.by == 1);
-	assert_memory_equal(e.event.disk.beats, beats, sizeof beats);
-	assert_int_equal(trace_next(reader, &e), 1);
-	assert_true(e.event.disk.round == 12 && e.event.disk.result == -EIO);
-	assert_string_equal(e.event.disk.text, "gone");
-	assert_int_equal(trace_next(reader, &e), 0);
-	trace_close(reader);
-	free(start);
-}
-
-TEST(volume_events, setup, teardown)
-{
-	const struct core_event event = {.type = CORE_EVENT_VOLUME,
-					 .volume = {.copy = COPY_PARTIAL,
-						    .percent = 40,
-						    .frozen = true,
-						    .change = 1,
-						    .leave = 2,
-						    .connected = 2,
-						    .in_sync = 2,
-						    .promoted = 1,
-						    .wall_s = 1ULL << 40}};
-	struct trace_start *start = calloc(1, sizeof *start);
-	struct trace *trace;
-	struct trace_reader *reader;
-	struct trace_entry e;
-
-	make_start(start);
-	assert_int_equal(trace_new(path, start, &trace), 0);
-	trace_event(trace, start->now, &event);
-	trace_free(trace);
-	assert_int_equal(trace_open(path, start, &reader), 0);
-	assert_int_equal(trace_next(reader, &e), 1);
-	assert_int_equal(e.event.type, CORE_EVENT_VOLUME);
-	assert_memory_equal(&e.event.volume, &event.volume, sizeof event.volume);
-	trace_close(reader);
-	free(start);
+	assert_int_equal(trace_next(reader, &entry), 0);
 }
 
 /* What no agent records is not let through. */
@@ -516,22 +394,13 @@ TEST(events_out_of_range, setup, teardown)
 		{.type = CORE_EVENT_REQUEST,
 		 .request = {.kind = REQUEST_FENCE_CONFIRM, .target = NODE_NONE}},
 	};
-	struct trace_start *start = calloc(1, sizeof *start);
 
 	for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
-		struct trace *trace;
-		struct trace_reader *reader = NULL;
-		struct trace_entry e;
-
-		make_start(start);
-		assert_int_equal(trace_new(path, start, &trace), 0);
-		trace_event(trace, start->now, &events[i]);
-		trace_free(trace);
-		assert_int_equal(trace_open(path, start, &reader), 0);
-		assert_int_equal(trace_next(reader, &e), -EBADMSG);
-		trace_close(reader);
+		begin_trace();
+		trace_event(trace, written.now, &events[i]);
+		assert_int_equal(reopen(), 0);
+		assert_int_equal(trace_next(reader, &entry), -EBADMSG);
 	}
-	free(start);
 }
 
 /* From there on indexes mean what the new configuration says. */
@@ -539,93 +408,26 @@ TEST(reconfigured, setup, teardown)
 {
 	const struct core_event verdict = {.type = CORE_EVENT_MONITOR,
 					   .monitor = {2, MONITOR_NORMAL, NULL}};
-	struct trace_start *start = calloc(1, sizeof *start), *new = calloc(1, sizeof *new);
-	struct trace *trace;
-	struct trace_reader *reader;
-	struct trace_entry e;
+	struct core_config *c = &written.config;
 
-	make_start(start);
-	make_start(new);
-	new->config.n_monitors = 3;
-	new->config.objects_hash++;
-	new->config.monitors[2] = new->config.monitors[1];
-	(void)strcpy(new->config.monitors[2].name, "new");
-	assert_int_equal(trace_new(path, start, &trace), 0);
-	trace_event(trace, start->now, &(struct core_event){.type = CORE_EVENT_TICK});
-	trace_reconfigure(trace, (ha_time){99}, &new->config);
+	begin_trace();
+	trace_event(trace, written.now, &(struct core_event){.type = CORE_EVENT_TICK});
+	c->n_monitors = 3;
+	c->objects_hash++;
+	c->monitors[2] = c->monitors[1];
+	(void)strcpy(c->monitors[2].name, "newer");
+	trace_reconfigure(trace, (ha_time){99}, c);
 	trace_event(trace, (ha_time){100}, &verdict);
-	trace_free(trace);
-	assert_int_equal(trace_open(path, start, &reader), 0);
-	assert_int_equal(trace_next(reader, &e), 1);
-	assert_null(e.config);
-	assert_int_equal(trace_next(reader, &e), 1);
-	assert_non_null(e.config);
-	assert_int_equal(e.now.us, 99);
-	assert_same_config(e.config, &new->config, new->leftovers);
-	assert_int_equal(trace_next(reader, &e), 1);
-	assert_null(e.config);
-	assert_int_equal(e.event.monitor.monitor, 2);
-	assert_int_equal(trace_next(reader, &e), 0);
-	trace_close(reader);
-	free(start);
-	free(new);
-}
-
-TEST(too_many_levels, setup, teardown)
-{
-	struct trace_start *start = calloc(1, sizeof *start);
-	struct trace_reader *reader;
-	struct trace *trace;
-
-	make_start(start);
-	start->config.nodes[1].n_fence_levels = FENCE_LEVELS_MAX + 1;
-	assert_int_equal(trace_new(path, start, &trace), 0);
-	trace_free(trace);
-	assert_int_equal(trace_open(path, start, &reader), -EBADMSG);
-	free(start);
-}
-
-/* The largest one there can be fits into an entry. */
-TEST(largest_config, setup, teardown)
-{
-	struct trace_start *in = calloc(1, sizeof *in), *out = calloc(1, sizeof *out);
-	struct core_config *c = &in->config;
-	struct trace *trace;
-	struct trace_reader *reader;
-
-	make_start(in);
-	c->n_nodes = NODES_MAX;
-	c->n_groups = GROUPS_MAX;
-	c->n_resources = RESOURCES_MAX;
-	c->n_monitors = MONITORS_MAX;
-	c->n_exclusions = EXCLUSIONS_MAX;
-	c->n_volumes = VOLUMES_MAX;
-	for (unsigned int i = 0; i < NODES_MAX; i++)
-		c->nodes[i] = c->nodes[1];
-	for (unsigned int i = 0; i < NODES_MAX; i++)
-		c->nodes[i].n_fence_levels = FENCE_LEVELS_MAX;
-	for (unsigned int i = 0; i < GROUPS_MAX; i++) {
-		c->groups[i] = c->groups[0];
-		c->groups[i].n_nodes = NODES_MAX;
-		c->groups[i].n_start_after = c->groups[i].n_stop_after = GROUP_WAITS_MAX;
-		(void)strcpy(c->groups[i].name, c->nodes[1].name);
-	}
-	for (unsigned int i = 0; i < RESOURCES_MAX; i++) {
-		c->resources[i] = c->resources[0];
-		c->resources[i].n_deps = DEPS_MAX;
-		(void)strcpy(c->resources[i].name, c->nodes[1].name);
-	}
-	for (unsigned int i = 0; i < MONITORS_MAX; i++) {
-		c->monitors[i] = c->monitors[0];
-		(void)strcpy(c->monitors[i].name, c->nodes[1].name);
-	}
-	assert_int_equal(trace_new(path, in, &trace), 0);
-	trace_free(trace);
-	assert_int_equal(trace_open(path, out, &reader), 0);
-	assert_same_config(&out->config, c, in->leftovers);
-	trace_close(reader);
-	free(in);
-	free(out);
+	assert_int_equal(reopen(), 0);
+	assert_int_equal(trace_next(reader, &entry), 1);
+	assert_int_equal(trace_next(reader, &entry), 1);
+	assert_int_equal(entry.now.us, 99);
+	assert_non_null(entry.config);
+	assert_memory_equal(entry.config, c, sizeof *c);
+	assert_int_equal(trace_next(reader, &entry), 1);
+	assert_null(entry.config);
+	assert_int_equal(entry.event.monitor.monitor, 2);
+	assert_int_equal(trace_next(reader, &entry), 0);
 }
 
 /* ---- replay: two cores that talk, one of them recorded ---- */
@@ -716,18 +518,15 @@ static void serve(struct side *s, struct side *other, ha_time now)
 
 static void make_side(struct side *s, const struct trace_start *start, uint8_t self)
 {
-	struct core_config *config = malloc(sizeof *config);
+	struct core_config config = start->config;
 
-	assert_non_null(config);
-	*config = start->config;
-	config->self = self;
-	config->arbiter = false; /* the votes of its two nodes differ */
-	config->disk_timeout_us = 0;
+	config.self = self;
+	config.arbiter = false; /* the votes of its two nodes differ */
+	config.disk_timeout_us = 0;
 	s->actions = calloc(1, sizeof *s->actions);
 	assert_non_null(s->actions);
-	assert_int_equal(core_new(config, &start->durable, start->leftovers, start->now, &s->core),
+	assert_int_equal(core_new(&config, &start->durable, start->leftovers, start->now, &s->core),
 			 0);
-	free(config);
 }
 
 static void free_side(struct side *s)
@@ -736,48 +535,18 @@ static void free_side(struct side *s)
 	free(s->actions);
 }
 
-static void replay(const struct history *expected)
-{
-	struct trace_start *start = calloc(1, sizeof *start);
-	struct history *seen = calloc(1, sizeof *seen);
-	struct trace_reader *reader;
-	struct trace_entry entry;
-	struct side s = {0};
-	int r;
-
-	assert_int_equal(trace_open(path, start, &reader), 0);
-	make_side(&s, start, start->config.self);
-	while ((r = trace_next(reader, &entry)) > 0) {
-		if (entry.sent) {
-			(void)core_vector(s.core, entry.now);
-			continue;
-		}
-		core_step(s.core, &entry.event, entry.now, s.actions);
-		note(seen, s.actions);
-	}
-	assert_int_equal(r, 0);
-	assert_int_equal(seen->n, expected->n);
-	assert_memory_equal(seen->hash, expected->hash, seen->n * sizeof seen->hash[0]);
-	trace_close(reader);
-	free_side(&s);
-	free(seen);
-	free(start);
-}
-
 TEST(replay, setup, teardown)
 {
-	struct trace_start *start = calloc(1, sizeof *start);
-	struct history *history = calloc(1, sizeof *history);
-	struct side a = {0}, b = {0};
+	static struct history history, again;
+	struct side a = {0}, b = {.history = &history}, copy = {0};
 	struct core_self_info info;
-	ha_time now;
+	ha_time now = written.now;
+	int r;
 
-	make_start(start);
-	now = start->now;
-	make_side(&a, start, 0);
-	make_side(&b, start, 1);
-	assert_int_equal(trace_new(path, start, &b.trace), 0);
-	b.history = history;
+	make_side(&a, &written, 0);
+	make_side(&b, &written, 1);
+	begin_trace();
+	b.trace = trace;
 	for (int i = 0; i < 4000; i++) {
 		now = ha_time_add(now, 1000);
 		serve(&a, &b, now);
@@ -785,13 +554,23 @@ TEST(replay, setup, teardown)
 	}
 	core_self_info(b.core, now, &info);
 	assert_int_equal(info.view.members, 3); /* something happened that is worth a replay */
-	assert_true(history->n > 50);
-	trace_free(b.trace);
+	assert_true(history.n > 50);
+
+	assert_int_equal(reopen(), 0);
+	make_side(&copy, &back, back.config.self);
+	while ((r = trace_next(reader, &entry)) > 0) {
+		if (entry.sent) {
+			(void)core_vector(copy.core, entry.now);
+			continue;
+		}
+		core_step(copy.core, &entry.event, entry.now, copy.actions);
+		note(&again, copy.actions);
+	}
+	assert_int_equal(r, 0);
+	assert_memory_equal(&again, &history, sizeof history);
 	free_side(&a);
 	free_side(&b);
-	replay(history);
-	free(history);
-	free(start);
+	free_side(&copy);
 }
 
 /*
@@ -801,11 +580,20 @@ TEST(replay, setup, teardown)
  */
 #define SEED "tests/fuzz/corpus/trace/agent"
 
-static void write_seed(const struct trace_start *start)
+static void write_seed(struct trace_start *start)
 {
 	struct side a = {0}, b = {0};
 	ha_time now = start->now;
 
+	start->config.takeover = TAKEOVER_FENCE;
+	start->config.arbiter = false;
+	start->config.disk_timeout_us = 0;
+	start->config.fence_tie = true;
+	start->config.kernel = start->config.probes = false;
+	start->config.startup_wait_us = 400000;
+	start->config.nodes[1].votes = 1;
+	start->config.nodes[0].fence_delay_us = 0;
+	start->config.fence_priority_us = 0;
 	make_side(&a, start, 0);
 	make_side(&b, start, 1);
 	assert_int_equal(trace_new(SEED, start, &b.trace), 0);
@@ -829,66 +617,42 @@ static void write_seed(const struct trace_start *start)
 
 TEST(seed, setup, teardown)
 {
-	struct trace_start *start = calloc(1, sizeof *start);
-	struct trace_reader *reader;
-	struct trace_entry entry;
 	unsigned int n[CORE_EVENT_TYPE_COUNT_] = {0};
 	int r;
 
-	make_start(start);
-	start->config.takeover = TAKEOVER_FENCE;
-	start->config.arbiter = false;
-	start->config.disk_timeout_us = 0;
-	start->config.fence_tie = true;
-	start->config.kernel = start->config.probes = false;
-	start->config.startup_wait_us = 400000;
-	start->config.nodes[1].votes = 1;
-	start->config.nodes[0].fence_delay_us = 0;
-	start->config.fence_priority_us = 0;
 	if (getenv("HB_WRITE_SEEDS"))
-		write_seed(start);
-	assert_int_equal(trace_open(SEED, start, &reader), 0);
+		write_seed(&written);
+	assert_int_equal(trace_open(SEED, &back, &reader), 0);
 	while ((r = trace_next(reader, &entry)) > 0)
 		n[entry.event.type]++;
 	assert_int_equal(r, 0);
 	assert_true(n[CORE_EVENT_VECTOR] > 5 && n[CORE_EVENT_PERSISTED] > 0);
 	assert_true(n[CORE_EVENT_FENCE_CHECK] == 1 && n[CORE_EVENT_FENCE_DONE] == 1);
-	trace_close(reader);
-	free(start);
 }
 
 TEST(damage, setup, teardown)
 {
 	static uint8_t bytes[16384];
-	struct trace_start *start = calloc(1, sizeof *start);
-	struct trace *trace;
-	struct trace_reader *reader;
-	struct trace_entry e;
-	FILE *file;
 	size_t n;
 
-	make_start(start);
-	assert_int_equal(trace_new(path, start, &trace), 0);
-	trace_event(trace, start->now, &(struct core_event){.type = CORE_EVENT_TICK});
-	trace_free(trace);
-	file = fopen(path, "re");
-	assert_non_null(file);
-	n = fread(bytes, 1, sizeof bytes, file);
-	(void)fclose(file);
-	assert_in_range(n, 100, sizeof bytes - 1);
+	begin_trace();
+	trace_event(trace, written.now, &(struct core_event){.type = CORE_EVENT_TICK});
+	assert_int_equal(reopen(), 0);
+	n = reader->map_bytes;
+	assert_in_range(n, 100, sizeof bytes);
+	memcpy(bytes, reader->map, n);
+	reader = trace_close(reader);
 	for (size_t cut = 0; cut < n; cut++) {
-		if (trace_open_bytes(bytes, cut, start, &reader) < 0)
+		if (trace_open_bytes(bytes, cut, &back, &reader) < 0)
 			continue;
-		assert_int_equal(trace_next(reader, &e), 0); /* cut off: the end */
-		trace_close(reader);
+		assert_int_equal(trace_next(reader, &entry), 0); /* cut off: the end */
+		reader = trace_close(reader);
 	}
+	assert_int_equal(trace_open("/nonexistent/trace", &back, &reader), -ENOENT);
 	bytes[0] ^= 1;
-	assert_int_equal(trace_open_bytes(bytes, n, start, &reader), -EBADMSG);
+	assert_int_equal(trace_open_bytes(bytes, n, &back, &reader), -EBADMSG);
 	bytes[0] ^= 1;
 	bytes[n - 1] = CORE_EVENT_TYPE_COUNT_;
-	assert_int_equal(trace_open_bytes(bytes, n, start, &reader), 0);
-	assert_int_equal(trace_next(reader, &e), -EBADMSG);
-	trace_close(reader);
-	assert_int_equal(trace_open("/nonexistent/trace", start, &reader), -ENOENT);
-	free(start);
+	assert_int_equal(trace_open_bytes(bytes, n, &back, &reader), 0);
+	assert_int_equal(trace_next(reader, &entry), -EBADMSG);
 }
