@@ -74,52 +74,51 @@ static inline node_mask rng_members(struct rng *rng, const struct hb_limits *lim
 	return (node_mask)(rng_next(rng) >> (64 - limits->n_nodes));
 }
 
-/* One statement a number here and below: the order within an initializer is the compiler's, and
- * the seeds of the fuzzer must not depend on it. */
-static inline struct request_id rng_request_id(struct rng *rng, const struct hb_limits *limits)
+/*
+ * One statement a number here and below: the order within an initializer is the compiler's, and
+ * the seeds of the fuzzer must not depend on it. Records are zero before, and are filled in place,
+ * so that their padding stays zero.
+ */
+static inline void rng_request_id(struct rng *rng, const struct hb_limits *limits,
+				  struct request_id *id)
 {
-	struct request_id id = {.node = NODE_NONE};
-
+	id->node = NODE_NONE;
 	if (rng_below(rng, 4) == 0)
-		return id;
-	id.incarnation = rng_number(rng);
-	id.number = (uint32_t)rng_next(rng);
-	id.node = rng_node(rng, limits, false);
-	return id;
+		return;
+	id->incarnation = rng_number(rng);
+	id->number = (uint32_t)rng_next(rng);
+	id->node = rng_node(rng, limits, false);
 }
 
-static inline struct version rng_version(struct rng *rng)
+/* What each row of intents begins with. */
+static inline void rng_row(struct rng *rng, const struct hb_limits *limits, struct version *version,
+			   struct request_id *id)
 {
-	struct version version = {.epoch = rng_number(rng)};
-
-	version.counter = (uint32_t)rng_next(rng);
-	return version;
+	version->epoch = rng_number(rng);
+	version->counter = (uint32_t)rng_next(rng);
+	rng_request_id(rng, limits, id);
 }
 
-static inline struct view rng_view(struct rng *rng, const struct hb_limits *limits)
+static inline void rng_view(struct rng *rng, const struct hb_limits *limits, struct view *view)
 {
-	struct view view = {.coordinator = NODE_NONE};
-
+	view->coordinator = NODE_NONE;
 	if (rng_below(rng, 5) == 0)
-		return view;
-	view.epoch = 1 + rng_number(rng) % (EPOCH_MAX - 1);
+		return;
+	view->epoch = 1 + rng_number(rng) % (EPOCH_MAX - 1);
 	if (rng_below(rng, 5) == 0)
-		return view; /* voided */
-	view.coordinator = rng_node(rng, limits, false);
-	view.members = rng_members(rng, limits) | node_bit(view.coordinator);
-	return view;
+		return; /* voided */
+	view->coordinator = rng_node(rng, limits, false);
+	view->members = rng_members(rng, limits) | node_bit(view->coordinator);
 }
 
-static inline struct cluster_intent rng_cluster(struct rng *rng, const struct hb_limits *limits)
+static inline void rng_cluster(struct rng *rng, const struct hb_limits *limits,
+			       struct cluster_intent *row)
 {
-	struct cluster_intent row = {.version = rng_version(rng)};
-
-	row.request = rng_request_id(rng, limits);
-	row.mode = (uint8_t)rng_below(rng, CLUSTER_MODE_COUNT_);
-	row.ratio = (uint16_t)rng_below(rng, RATIO_MAX + 1);
-	row.config_generation = rng_number(rng);
-	row.config_hash = rng_next(rng);
-	return row;
+	rng_row(rng, limits, &row->version, &row->request);
+	row->mode = (uint8_t)rng_below(rng, CLUSTER_MODE_COUNT_);
+	row->ratio = (uint16_t)rng_below(rng, RATIO_MAX + 1);
+	row->config_generation = rng_number(rng);
+	row->config_hash = rng_next(rng);
 }
 
 static inline void rng_peers(struct rng *rng, const struct hb_limits *limits, struct vector_head *h)
@@ -149,8 +148,8 @@ static inline void rng_head(struct rng *rng, const struct hb_limits *limits, str
 	h->objects_hash = limits->objects_hash;
 	h->pending_hash = rng_next(rng);
 	h->promised = rng_number(rng);
-	h->accepted = rng_view(rng, limits);
-	h->installed = rng_view(rng, limits);
+	rng_view(rng, limits, &h->accepted);
+	rng_view(rng, limits, &h->installed);
 	h->wanted = rng_members(rng, limits);
 	h->quarantined = rng_members(rng, limits);
 	h->released = rng_members(rng, limits);
@@ -159,7 +158,7 @@ static inline void rng_head(struct rng *rng, const struct hb_limits *limits, str
 	h->lease_epoch = rng_number(rng);
 	h->timeout_us = rng_number(rng);
 	h->ratio_left_us = rng_next(rng) % (RATIO_TIME_MAX_US + 1);
-	h->cluster = rng_cluster(rng, limits);
+	rng_cluster(rng, limits, &h->cluster);
 	h->intent_digest = rng_next(rng);
 	h->durable_digest = rng_next(rng);
 	h->actual_digest = rng_next(rng);
@@ -207,7 +206,7 @@ static inline void rng_requests(struct rng *rng, const struct hb_limits *limits,
 				struct vector_head *h)
 {
 	if (most || rng_below(rng, 2)) {
-		h->request.id = rng_request_id(rng, limits);
+		rng_request_id(rng, limits, &h->request.id);
 		_Static_assert(REQUEST_FENCE_CONFIRM == REQUEST_KIND_COUNT_ - 1, "never travels");
 		h->request.kind = (uint8_t)(1 + rng_below(rng, REQUEST_FENCE_CONFIRM - 1));
 		h->request.target = rng_node(rng, limits, true);
@@ -215,7 +214,7 @@ static inline void rng_requests(struct rng *rng, const struct hb_limits *limits,
 	}
 	h->n_answers = most ? limits->n_nodes : (uint8_t)rng_below(rng, limits->n_nodes + 1U);
 	for (unsigned int i = 0; i < h->n_answers; i++) {
-		h->answers[i].id = rng_request_id(rng, limits);
+		rng_request_id(rng, limits, &h->answers[i].id);
 		h->answers[i].code = (uint8_t)rng_below(rng, ANSWER_CODE_COUNT_);
 	}
 }
@@ -238,15 +237,13 @@ static inline void rng_monitors(struct rng *rng, const struct hb_limits *limits,
 		struct monitor_intent *intent = &rows->monitor_intents[i];
 		struct monitor_actual *actual = &rows->monitor_actuals[i];
 
-		*intent = (struct monitor_intent){};
 		if (rng_below(rng, 4) == 0) {
 			intent->version.epoch = 1 + rng_number(rng) % (EPOCH_MAX - 1);
 			intent->version.counter = (uint32_t)rng_next(rng);
-			intent->request = rng_request_id(rng, limits);
+			rng_request_id(rng, limits, &intent->request);
 			intent->suspended = rng_members(rng, limits);
 			intent->failing = rng_members(rng, limits);
 		}
-		*actual = (struct monitor_actual){};
 		actual->status = (uint8_t)rng_below(rng, MONITOR_STATUS_COUNT_);
 		actual->restarts = rng_below(rng, 3) ? 0 : (uint8_t)rng_next(rng);
 		actual->failovers = rng_below(rng, 3) ? 0 : (uint8_t)rng_next(rng);
@@ -261,8 +258,7 @@ static inline void rng_groups(struct rng *rng, const struct hb_limits *limits,
 		struct group_intent *intent = &rows->group_intents[i];
 		struct group_actual *actual = &rows->group_actuals[i];
 
-		*intent = (struct group_intent){.version = rng_version(rng)};
-		intent->request = rng_request_id(rng, limits);
+		rng_row(rng, limits, &intent->version, &intent->request);
 		intent->wanted = (uint8_t)rng_below(rng, WANTED_COUNT_);
 		intent->paused = intent->wanted == WANTED_ONLINE && rng_below(rng, 2);
 		intent->owner = rng_node(rng, limits, true);
@@ -271,7 +267,7 @@ static inline void rng_groups(struct rng *rng, const struct hb_limits *limits,
 		intent->attempt = (uint8_t)rng_next(rng);
 		intent->failovers = (uint8_t)rng_next(rng);
 		rng_stopped(rng, limits, intent->stopped);
-		*actual = (struct group_actual){.since = {rng_number(rng)}};
+		actual->since.us = rng_number(rng);
 		actual->state = (uint8_t)rng_below(rng, GROUP_STATE_COUNT_);
 		actual->failed_attempt = (uint8_t)rng_next(rng);
 		actual->by_monitor = rng_below(rng, 2);
@@ -289,7 +285,7 @@ static inline void rng_fences(struct rng *rng, const struct hb_limits *limits,
 	for (unsigned int i = 0; i < limits->n_nodes; i++) {
 		struct fence_row *row = &rows->fences[i];
 
-		*row = (struct fence_row){.by = NODE_NONE};
+		row->by = NODE_NONE;
 		if (none || rng_below(rng, 4) == 0)
 			continue;
 		row->state = (uint8_t)rng_below(rng, FENCE_STATE_COUNT_);
@@ -309,14 +305,13 @@ static inline void rng_volumes(struct rng *rng, const struct hb_limits *limits,
 		struct volume_intent *intent = &rows->volume_intents[i];
 		struct volume_actual *actual = &rows->volume_actuals[i];
 
-		*intent = (struct volume_intent){.version = rng_version(rng)};
-		intent->request = rng_request_id(rng, limits);
+		rng_row(rng, limits, &intent->version, &intent->request);
 		intent->current = rng_members(rng, limits);
 		intent->by = rng_node(rng, limits, true);
 		intent->word = rng_number(rng);
 		intent->lost_s = rng_next(rng);
 		intent->force = rng_below(rng, 2);
-		*actual = (struct volume_actual){.word = rng_number(rng)};
+		actual->word = rng_number(rng);
 		actual->lost_s = rng_next(rng);
 		actual->with = rng_members(rng, limits);
 		actual->copy = (uint8_t)rng_below(rng, COPY_STATE_COUNT_);
@@ -328,6 +323,7 @@ static inline void rng_volumes(struct rng *rng, const struct hb_limits *limits,
 static inline void rng_rows(struct rng *rng, const struct hb_limits *limits,
 			    struct vector_rows *rows)
 {
+	memset(rows, 0, sizeof *rows);
 	rng_groups(rng, limits, rows);
 	for (unsigned int i = 0; i < limits->n_resources; i++) {
 		rows->resource_actuals[i].state = (uint8_t)rng_below(rng, RESOURCE_STATE_COUNT_);
@@ -336,8 +332,7 @@ static inline void rng_rows(struct rng *rng, const struct hb_limits *limits,
 	for (unsigned int i = 0; i < limits->n_nodes; i++) {
 		struct node_intent *row = &rows->node_intents[i];
 
-		*row = (struct node_intent){.version = rng_version(rng)};
-		row->request = rng_request_id(rng, limits);
+		rng_row(rng, limits, &row->version, &row->request);
 		row->incarnation = rng_number(rng);
 		row->wanted = (uint8_t)rng_below(rng, WANTED_COUNT_);
 		row->power = (uint8_t)rng_below(rng, POWER_ACTION_COUNT_);
@@ -371,164 +366,47 @@ static inline void rng_vector(struct rng *rng, const struct hb_limits *limits, b
 	rng_rows(rng, limits, rows);
 }
 
-/* Compares what is on the wire: padding and bytes beyond the counts are not. */
-#define SAME(a, b, field) assert_true((a)->field == (b)->field)
+/*
+ * Records are compared as bytes, so that no field is forgotten. A decoder gets memory full of DIRT,
+ * which shows a field that it does not set; but only GCC can clear what is left of that in padding.
+ */
+#if __has_builtin(__builtin_clear_padding)
+#define DIRT		 0xa5
+#define clear_padding(p) __builtin_clear_padding(p)
+#else
+#define DIRT		 0
+#define clear_padding(p) (void)(p)
+#endif
 
-static inline void assert_same_id(const struct request_id *a, const struct request_id *b)
-{
-	SAME(a, b, incarnation);
-	SAME(a, b, number);
-	SAME(a, b, node);
-}
-
-static inline void assert_same_view(const struct view *a, const struct view *b)
-{
-	SAME(a, b, epoch);
-	SAME(a, b, members);
-	SAME(a, b, coordinator);
-}
-
-static inline void assert_same_head(const struct vector_head *a, const struct vector_head *b)
-{
-	SAME(a, b, incarnation);
-	SAME(a, b, sequence);
-	SAME(a, b, stamp.us);
-	SAME(a, b, config_hash);
-	SAME(a, b, safety_hash);
-	SAME(a, b, objects_hash);
-	SAME(a, b, pending_hash);
-	SAME(a, b, promised);
-	assert_same_view(&a->accepted, &b->accepted);
-	assert_same_view(&a->installed, &b->installed);
-	SAME(a, b, wanted);
-	SAME(a, b, quarantined);
-	SAME(a, b, released);
-	SAME(a, b, left_out);
-	SAME(a, b, lease_us);
-	SAME(a, b, lease_epoch);
-	SAME(a, b, timeout_us);
-	SAME(a, b, ratio_left_us);
-	SAME(a, b, cluster.version.epoch);
-	SAME(a, b, cluster.version.counter);
-	assert_same_id(&a->cluster.request, &b->cluster.request);
-	SAME(a, b, cluster.mode);
-	SAME(a, b, cluster.ratio);
-	SAME(a, b, cluster.config_generation);
-	SAME(a, b, cluster.config_hash);
-	SAME(a, b, cluster.site);
-	SAME(a, b, cluster.site_term);
-	SAME(a, b, site_left);
-	SAME(a, b, on_record);
-	SAME(a, b, intent_digest);
-	SAME(a, b, durable_digest);
-	SAME(a, b, actual_digest);
-	SAME(a, b, node);
-	SAME(a, b, mode);
-	SAME(a, b, warm);
-	SAME(a, b, store_failed);
-	SAME(a, b, agreed);
-	SAME(a, b, empty);
-	SAME(a, b, forgetful);
-	SAME(a, b, blank);
-	SAME(a, b, on_disk);
-	SAME(a, b, n_peers);
-	for (unsigned int i = 0; i < a->n_peers; i++) {
-		SAME(a, b, peer[i].incarnation);
-		SAME(a, b, peer[i].stamp.us);
-		SAME(a, b, peer[i].age_us);
-		SAME(a, b, peer[i].clear_us);
-		SAME(a, b, peer[i].paths);
-		SAME(a, b, peer[i].heard);
-		SAME(a, b, peer[i].grant);
+#define ASSERT_SAME(a, b, count)                                        \
+	for (unsigned int row = 0; row < (count); row++) {              \
+		clear_padding(&(a)[row]);                               \
+		clear_padding(&(b)[row]);                               \
+		assert_memory_equal(&(a)[row], &(b)[row], sizeof *(a)); \
 	}
-	assert_same_id(&a->request.id, &b->request.id);
-	SAME(a, b, request.kind);
-	SAME(a, b, request.target);
-	SAME(a, b, request.group);
-	SAME(a, b, request.object);
-	SAME(a, b, request.ratio);
-	SAME(a, b, request.value);
-}
 
-static inline void assert_same_group(const struct vector_rows *a, const struct vector_rows *b,
-				     unsigned int i)
+/* But for the answers, of which a part has only some. */
+static inline void assert_same_head(struct vector_head *a, struct vector_head *b)
 {
-	SAME(a, b, group_intents[i].version.epoch);
-	SAME(a, b, group_intents[i].version.counter);
-	assert_same_id(&a->group_intents[i].request, &b->group_intents[i].request);
-	SAME(a, b, group_intents[i].wanted);
-	SAME(a, b, group_intents[i].owner);
-	SAME(a, b, group_intents[i].target);
-	SAME(a, b, group_intents[i].cause);
-	SAME(a, b, group_intents[i].attempt);
-	SAME(a, b, group_intents[i].failovers);
-	assert_memory_equal(a->group_intents[i].stopped, b->group_intents[i].stopped,
-			    sizeof a->group_intents[i].stopped);
-	SAME(a, b, group_actuals[i].since.us);
-	SAME(a, b, group_actuals[i].state);
-	SAME(a, b, group_actuals[i].failed_attempt);
-	SAME(a, b, group_actuals[i].halted);
-	SAME(a, b, group_actuals[i].obstacle);
-	SAME(a, b, group_actuals[i].found);
-	SAME(a, b, group_actuals[i].by_monitor);
+	clear_padding(a);
+	clear_padding(b);
+	assert_memory_equal(a, b, offsetof(struct vector_head, peer));
+	ASSERT_SAME(a->peer, b->peer, a->n_peers);
+	ASSERT_SAME(&a->request, &b->request, 1);
 }
 
-static inline void assert_same_monitor(const struct vector_rows *a, const struct vector_rows *b,
-				       unsigned int i)
-{
-	SAME(a, b, monitor_intents[i].version.epoch);
-	SAME(a, b, monitor_intents[i].version.counter);
-	assert_same_id(&a->monitor_intents[i].request, &b->monitor_intents[i].request);
-	SAME(a, b, monitor_intents[i].suspended);
-	SAME(a, b, monitor_intents[i].failing);
-	SAME(a, b, monitor_actuals[i].status);
-	SAME(a, b, monitor_actuals[i].restarts);
-	SAME(a, b, monitor_actuals[i].failovers);
-	SAME(a, b, monitor_actuals[i].final);
-}
-
-static inline void assert_same_rows(const struct vector_rows *a, const struct vector_rows *b,
+static inline void assert_same_rows(struct vector_rows *a, struct vector_rows *b,
 				    const struct hb_limits *limits)
 {
-	for (unsigned int i = 0; i < limits->n_groups; i++)
-		assert_same_group(a, b, i);
-	for (unsigned int i = 0; i < limits->n_resources; i++) {
-		SAME(a, b, resource_actuals[i].state);
-		SAME(a, b, resource_actuals[i].failures);
-	}
-	for (unsigned int i = 0; i < limits->n_nodes; i++) {
-		SAME(a, b, node_intents[i].version.epoch);
-		SAME(a, b, node_intents[i].version.counter);
-		assert_same_id(&a->node_intents[i].request, &b->node_intents[i].request);
-		SAME(a, b, node_intents[i].incarnation);
-		SAME(a, b, node_intents[i].wanted);
-		SAME(a, b, node_intents[i].power);
-	}
-	for (unsigned int i = 0; i < limits->n_monitors; i++)
-		assert_same_monitor(a, b, i);
-	for (unsigned int i = 0; i < limits->n_nodes; i++) {
-		SAME(a, b, fences[i].by_epoch);
-		SAME(a, b, fences[i].off);
-		SAME(a, b, fences[i].by);
-		SAME(a, b, fences[i].state);
-		SAME(a, b, fences[i].check);
-	}
-	for (unsigned int i = 0; i < limits->n_volumes; i++) {
-		SAME(a, b, volume_intents[i].version.epoch);
-		SAME(a, b, volume_intents[i].version.counter);
-		assert_same_id(&a->volume_intents[i].request, &b->volume_intents[i].request);
-		SAME(a, b, volume_intents[i].current);
-		SAME(a, b, volume_intents[i].by);
-		SAME(a, b, volume_intents[i].word);
-		SAME(a, b, volume_intents[i].lost_s);
-		SAME(a, b, volume_intents[i].force);
-		SAME(a, b, volume_actuals[i].word);
-		SAME(a, b, volume_actuals[i].lost_s);
-		SAME(a, b, volume_actuals[i].with);
-		SAME(a, b, volume_actuals[i].copy);
-		SAME(a, b, volume_actuals[i].percent);
-		SAME(a, b, volume_actuals[i].doubt);
-	}
+	ASSERT_SAME(a->group_intents, b->group_intents, limits->n_groups);
+	ASSERT_SAME(a->group_actuals, b->group_actuals, limits->n_groups);
+	ASSERT_SAME(a->resource_actuals, b->resource_actuals, limits->n_resources);
+	ASSERT_SAME(a->node_intents, b->node_intents, limits->n_nodes);
+	ASSERT_SAME(a->monitor_intents, b->monitor_intents, limits->n_monitors);
+	ASSERT_SAME(a->monitor_actuals, b->monitor_actuals, limits->n_monitors);
+	ASSERT_SAME(a->fences, b->fences, limits->n_nodes);
+	ASSERT_SAME(a->volume_intents, b->volume_intents, limits->n_volumes);
+	ASSERT_SAME(a->volume_actuals, b->volume_actuals, limits->n_volumes);
 }
 
 #endif

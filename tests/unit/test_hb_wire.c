@@ -106,8 +106,8 @@ static void roundtrip(uint64_t seed, const struct hb_limits *limits, bool most)
 		assert_true(n <= HB_DATAGRAM_MAX);
 		assert_true(part < HB_PARTS_MAX);
 		assert_int_equal(datagram[4], seed % 3 ? WIRE_MAJOR : WIRE_BEFORE_SITES);
-		memset(&d, 0xa5, sizeof d);
-		memset(&scratch, 0xa5, sizeof scratch);
+		memset(&d, DIRT, sizeof d);
+		memset(&scratch, DIRT, sizeof scratch);
 		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, n}, limits, &keys,
 						&scratch, &d),
 				 HB_OK);
@@ -138,7 +138,7 @@ TEST(roundtrip_fullest)
 	struct rng rng = {4};
 	struct hb_cursor cursor = {};
 	uint8_t body[HB_BODY_MAX];
-	struct vector v, back;
+	struct vector v, back = {};
 	unsigned int parts = 0;
 
 	rng_vector(&rng, &LARGEST, true, &rows, &v);
@@ -226,7 +226,7 @@ TEST(other_objects)
 	struct hb_limits smaller = LARGEST;
 	struct rng rng = {6};
 	struct hb_cursor cursor = {};
-	struct vector v, back;
+	struct vector v, back = {};
 	size_t n;
 
 	rng_vector(&rng, &LARGEST, true, &rows, &v);
@@ -250,7 +250,7 @@ TEST(answers)
 	static struct vector_rows rows, scratch;
 	struct rng rng = {3};
 	struct hb_cursor cursor = {};
-	struct vector v, back;
+	struct vector v, back = {};
 	uint8_t body[HB_BODY_MAX];
 	unsigned int next = 0;
 
@@ -267,8 +267,7 @@ TEST(answers)
 		assert_true(back.head.n_answers > 0 || v.head.n_answers == 0);
 		for (unsigned int i = 0; i < back.head.n_answers; i++, next++) {
 			assert_true(next < v.head.n_answers);
-			assert_same_id(&back.head.answers[i].id, &v.head.answers[next].id);
-			assert_int_equal(back.head.answers[i].code, v.head.answers[next].code);
+			ASSERT_SAME(&back.head.answers[i], &v.head.answers[next], 1);
 		}
 		if (next >= v.head.n_answers)
 			next = 0;
@@ -312,7 +311,7 @@ TEST(body_whole)
 	static uint8_t body[65536];
 	struct rng rng = {1};
 	struct hb_cursor cursor = {};
-	struct vector v, back;
+	struct vector v, back = {};
 	size_t n;
 
 	rng_vector(&rng, &LARGEST, false, &rows, &v);
@@ -335,7 +334,7 @@ TEST(fence_parts)
 	static struct vector_rows rows, scratch;
 	struct rng rng = {9};
 	struct hb_cursor cursor = {};
-	struct vector v, back;
+	struct vector v, back = {};
 	uint8_t body[HB_BODY_MAX];
 	unsigned int parts = 0, told = 0;
 	size_t bare;
