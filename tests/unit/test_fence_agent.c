@@ -6,22 +6,8 @@
  */
 #include "agent/fence/internal.h"
 
-#include "tests/unit/test.h"
-#include "util/clock.h"
-
-#include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
-#include "host_world.h"
-
-#define PATIENCE_US (60 * USEC_PER_SEC) /* for what must happen: a loaded machine may be slow */
+#include "tests/unit/host_world.h"
+#include "tests/unit/support.h"
 
 #define STEP(ok, step)                                                            \
 	"echo '{\"device\":\"d1\",\"plug\":null,\"step\":\"" step "\",\"ok\":" ok \
@@ -29,99 +15,78 @@
 #define END(result, state)                                    \
 	"echo '{\"result\":\"" result "\",\"state\":\"" state \
 	"\",\"took_us\":9,\"text\":\"why\"}'\n"
-#define CONFIRMED STEP("true", "off") END("confirmed", "off") "exit 0\n"
-#define FAILED	  STEP("false", "off") END("failed", "unknown") "exit 1\n"
+#define CONFIRMED	   STEP("true", "off") END("confirmed", "off") "exit 0\n"
+#define FAILED		   STEP("false", "off") END("failed", "unknown") "exit 1\n"
+#define HANGS		   "touch $D/up; exec sleep 1000\n"
+#define AT_LEVEL_2(script) "[ $3 = 2 ] || {\n" FAILED "}\n" script /* level 1 fails */
 
 struct fixture {
 	struct host_world w;
 	struct fencing *fencing;
 	struct config config;
-	char directory[64];
-	char script[4096];
-	char agent_name[16];
 	unsigned int n_steps, n_ends;
 	struct fence_end end;
 };
 
 /* ---- a world of two nodes ---- */
 
-static void make_config(struct fixture *f)
-{
-	struct config *c = &f->config;
-
-	(void)strcpy(f->agent_name, "fence_x");
-	c->n_nodes = 2;
-	(void)strcpy(c->nodes[0].name, "n1");
-	(void)strcpy(c->nodes[1].name, "n2");
-	c->fencing.n_devices = 2;
-	c->fencing.check_interval_us = 60 * USEC_PER_SEC;
-	for (int i = 0; i < 2; i++) {
-		struct fence_device_config *d = &c->fencing.devices[i];
-
-		(void)snprintf(d->name, sizeof d->name, "d%d", i + 1);
-		d->agent = f->agent_name;
-		d->timeout_us = 20 * USEC_PER_SEC;
-		for (int n = 0; n < 2; n++)
-			c->nodes[n].fence[i] = (struct fence_level_config){
-				.n_devices = 1, .devices = {{.device = (uint8_t)i}}};
-	}
-	c->nodes[1].n_fence_levels = 2;
-}
-
 static void make_core(struct host *host)
 {
-	struct core_config *c = calloc(1, sizeof *c);
+	static const struct core_config config = {
+		.n_nodes = 2,
+		.n_links = 1,
+		.nodes = {{.name = "n1", .votes = 1, .hosts = true},
+			  {.name = "n2", .votes = 1, .hosts = true}},
+		.interval_us = 100 * USEC_PER_MSEC,
+		.timeout_us = USEC_PER_SEC,
+		.lease_us = USEC_PER_SEC};
 
-	assert_non_null(c);
-	c->n_nodes = 2;
-	c->n_links = 1;
-	for (int i = 0; i < 2; i++) {
-		(void)snprintf(c->nodes[i].name, NAME_SIZE, "n%d", i + 1);
-		c->nodes[i].votes = 1;
-		c->nodes[i].hosts = true;
-	}
-	c->interval_us = 100 * USEC_PER_MSEC;
-	c->timeout_us = c->lease_us = USEC_PER_SEC;
-	assert_int_equal(core_new(c, NULL, NULL, clock_boot(), &host->core), 0);
-	free(c);
+	assert_int_equal(core_new(&config, NULL, NULL, clock_boot(), &host->core), 0);
 }
 
+/* Level 1 of each node is the device d1, level 2 is d2; at first only n2 uses its levels. */
 static int setup(void **state)
 {
-	struct fixture *f = calloc(1, sizeof *f);
+	static struct fixture fixture;
+	struct fixture *f = *state = &fixture;
 
-	assert_non_null(f);
-	(void)strcpy(f->directory, "/tmp/hf-fagent-XXXXXX");
-	assert_non_null(mkdtemp(f->directory));
-	make_config(f);
+	*f = (struct fixture){
+		.config = {.n_nodes = 2,
+			   .nodes = {{.name = "n1"}, {.name = "n2", .n_fence_levels = 2}},
+			   .fencing = {.n_devices = 2, .check_interval_us = 60 * USEC_PER_SEC}}};
+	for (uint8_t i = 0; i < 2; i++) {
+		f->config.fencing.devices[i] =
+			(struct fence_device_config){.name = {'d', (char)('1' + i)},
+						     .agent = text_of("fence_x"),
+						     .timeout_us = 20 * USEC_PER_SEC};
+		f->config.nodes[0].fence[i] = f->config.nodes[1].fence[i] =
+			(struct fence_level_config){.n_devices = 1, .devices = {{.device = i}}};
+	}
 	world_begin(&f->w, &f->config);
-	f->w.host.text = f->script;
 	make_core(&f->w.host);
 	assert_int_equal(fencing_new(&f->w.host, &f->fencing), 0);
-	for (int i = 0; i < 2; i++)
-		f->fencing->check_at[i] = HA_TIME_NEVER;
-	*state = f;
-	return 0;
+	f->fencing->check_at[0] = f->fencing->check_at[1] = HA_TIME_NEVER;
+	return scratch_new(state);
 }
 
 static int teardown(void **state)
 {
 	struct fixture *f = *state;
-	char command[128];
 
 	(void)fencing_free(f->fencing);
 	world_end(&f->w);
-	(void)snprintf(command, sizeof command, "rm -rf %s", f->directory);
-	assert_int_equal(system(command), 0);
-	free(f);
-	return 0;
+	return scratch_remove(state);
 }
+
+#define AGENT_TEST(what) TEST_WITH(what, struct fixture *f, setup, teardown)
+
+/* The arguments of all scripts so far. */
+#define assert_log(lines) assert_string_equal(scratch_read("log"), lines)
 
 /* "D" is the folder of the test. */
 static void script(struct fixture *f, const char *text)
 {
-	(void)snprintf(f->script, sizeof f->script, "D=%s\necho \"$*\" >>$D/log\n%s", f->directory,
-		       text);
+	f->w.host.text = text_of("D=%s\necho \"$*\" >>$D/log\n%s", scratch, text);
 }
 
 /* Of the devices of n2. */
@@ -136,45 +101,22 @@ static uint64_t longest_off_us(const struct fixture *f)
 	return longest;
 }
 
-static bool has_file(const struct fixture *f, const char *name)
-{
-	char path[128];
-
-	(void)snprintf(path, sizeof path, "%s/%s", f->directory, name);
-	return access(path, F_OK) == 0;
-}
-
-static void assert_log(const struct fixture *f, const char *expected)
-{
-	char path[128], text[1024];
-	FILE *file;
-	size_t n = 0;
-
-	(void)snprintf(path, sizeof path, "%s/log", f->directory);
-	file = fopen(path, "r");
-	if (file) {
-		n = fread(text, 1, sizeof text - 1, file);
-		(void)fclose(file);
-	}
-	text[n] = '\0';
-	assert_string_equal(text, expected);
-}
-
 static void turn(struct fixture *f)
 {
 	assert_true(sd_event_run(f->w.host.event, 10000) >= 0);
 	fencing_dispatch(f->fencing, clock_boot());
 }
 
+static bool has_plans(const struct fixture *f)
+{
+	return fencing_deadline(f->fencing).us != HA_TIME_NEVER.us;
+}
+
 /* Runs the loop, as loop.c does it, until something is posted. */
 static const struct pending_event *await(struct fixture *f, enum core_event_type type)
 {
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
-
-	while (f->w.queue.n == 0) {
-		assert_true(ha_time_before(clock_boot(), until));
+	UNTIL (f->w.queue.n > 0)
 		turn(f);
-	}
 	f->w.queue.n--;
 	assert_int_equal(f->w.queue.items[f->w.queue.head].event.type, type);
 	return &f->w.queue.items[f->w.queue.head++];
@@ -182,63 +124,72 @@ static const struct pending_event *await(struct fixture *f, enum core_event_type
 
 static void await_file(struct fixture *f, const char *name)
 {
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
-
-	while (!has_file(f, name)) {
-		assert_true(ha_time_before(clock_boot(), until));
+	UNTIL (access(in_scratch(name), F_OK) == 0)
 		turn(f);
-	}
+}
+
+static void await_jobs(struct fixture *f)
+{
+	UNTIL (!f->fencing->jobs)
+		turn(f);
 }
 
 static void await_end(struct fixture *f)
 {
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
-
-	while (f->n_ends == 0) {
-		assert_true(ha_time_before(clock_boot(), until));
+	UNTIL (f->n_ends > 0)
 		turn(f);
-	}
 	f->n_ends = 0;
 }
 
 /* ---- the core's orders ---- */
 
+/* To the node that is not this one. */
 static void order(struct fixture *f, uint32_t operation, uint8_t level, enum fence_order what)
 {
-	fencing_action(f->fencing, &(struct core_action){.type = CORE_ACTION_FENCE,
-							 .fence = {.operation = operation,
-								   .target = 1,
-								   .level = level,
-								   .order = (uint8_t)what}});
+	struct core_action action = {.type = CORE_ACTION_FENCE,
+				     .fence = {.operation = operation,
+					       .target = !f->w.host.self,
+					       .level = level,
+					       .order = (uint8_t)what}};
+
+	fencing_action(f->fencing, &action);
 }
 
-static void assert_done(struct fixture *f, uint32_t operation, uint8_t result, const char *text)
+static void order_off(struct fixture *f, uint32_t operation, uint8_t level, const char *text)
+{
+	script(f, text);
+	order(f, operation, level, FENCE_ORDER_OFF);
+}
+
+/* Returns its text. */
+static const char *await_done(struct fixture *f, uint32_t operation, uint8_t result)
 {
 	const struct pending_event *e = await(f, CORE_EVENT_FENCE_DONE);
 
 	assert_int_equal(e->event.fence_done.operation, operation);
 	assert_int_equal(e->event.fence_done.result, result);
-	if (!strstr(e->text, text))
-		fail_msg("no \"%s\" in \"%s\"", text, e->text);
+	return e->text;
+}
+
+static void assert_done(struct fixture *f, uint32_t operation, uint8_t result, const char *text)
+{
+	assert_has(await_done(f, operation, result), text);
 	assert_null(f->fencing->jobs);
 }
 
-TEST(order, setup, teardown)
+AGENT_TEST(order)
 {
-	struct fixture *f = *state;
 	const struct fence_record *newest;
 
-	script(f, CONFIRMED);
-	order(f, 5, 1, FENCE_ORDER_OFF);
+	order_off(f, 5, 1, CONFIRMED);
 	assert_done(f, 5, RESOURCE_RESULT_OK, "why");
 	script(f, END("done", "on"));
 	order(f, 6, 0, FENCE_ORDER_ON);
 	assert_done(f, 6, RESOURCE_RESULT_OK, "why");
-	assert_log(f, "n1 n2 2 off\nn1 n2 1 on\n");
+	assert_log("n1 n2 2 off\nn1 n2 1 on\n");
 	/* the device of level 2 has another name: of d2 no step is known */
 	assert_int_equal(longest_off_us(f), 0);
-	script(f, CONFIRMED);
-	order(f, 7, 0, FENCE_ORDER_OFF);
+	order_off(f, 7, 0, CONFIRMED);
 	assert_done(f, 7, RESOURCE_RESULT_OK, "why");
 	assert_int_equal(longest_off_us(f), 1500);
 	newest = fencing_record(f->fencing, 0);
@@ -251,7 +202,7 @@ TEST(order, setup, teardown)
 }
 
 /* Only the whole of it counts: the last line says confirmed and off, and the exit code is 0. */
-TEST(not_confirmed, setup, teardown)
+AGENT_TEST(not_confirmed)
 {
 	static const struct {
 		const char *script, *says;
@@ -267,22 +218,17 @@ TEST(not_confirmed, setup, teardown)
 		{"exec 1>&-; exit 0\n", "no result"},
 		{FAILED, "why"},
 	};
-	struct fixture *f = *state;
 
-	for (uint32_t i = 0; i < sizeof table / sizeof *table; i++) {
-		script(f, table[i].script);
-		order(f, i + 1, 0, FENCE_ORDER_OFF);
+	for (uint32_t i = 0; i < COUNT(table); i++) {
+		order_off(f, i + 1, 0, table[i].script);
 		assert_done(f, i + 1, RESOURCE_RESULT_FAILED, table[i].says);
 	}
 	assert_int_equal(longest_off_us(f), 0);
 }
 
-TEST(cancel, setup, teardown)
+AGENT_TEST(cancel)
 {
-	struct fixture *f = *state;
-
-	script(f, "touch $D/up; exec sleep 1000\n");
-	order(f, 5, 0, FENCE_ORDER_OFF);
+	order_off(f, 5, 0, HANGS);
 	await_file(f, "up");
 	fencing_action(f->fencing, &(struct core_action){.type = CORE_ACTION_FENCE_CANCEL,
 							 .fence = {.operation = 5, .target = 1}});
@@ -291,36 +237,26 @@ TEST(cancel, setup, teardown)
 }
 
 /* The process is given a little more than the level's time. */
-TEST(deadline, setup, teardown)
+AGENT_TEST(deadline)
 {
-	struct fixture *f = *state;
 	ha_time begin = clock_boot();
 
 	f->config.fencing.devices[0].timeout_us = 10 * USEC_PER_MSEC;
-	script(f, "exec sleep 1000\n");
-	order(f, 5, 0, FENCE_ORDER_OFF);
+	order_off(f, 5, 0, "exec sleep 1000\n");
 	assert_done(f, 5, RESOURCE_RESULT_TIMEOUT, "took too long");
-	assert_true(ha_time_since(clock_boot(), begin) >= 2 * USEC_PER_SEC);
+	assert_true(us_since(begin) >= 2 * USEC_PER_SEC);
 }
 
 /* Two targets at once, and the answers to whom they belong. */
-TEST(two_orders, setup, teardown)
+AGENT_TEST(two_orders)
 {
-	struct fixture *f = *state;
-
 	f->config.nodes[0].n_fence_levels = 1;
 	f->w.host.self = 1; /* of two nodes there is one other: so the same one twice */
-	script(f, "touch $D/up; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
-	fencing_action(f->fencing,
-		       &(struct core_action){.type = CORE_ACTION_FENCE, .fence = {.operation = 8}});
+	order_off(f, 8, 0, "touch $D/up; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
 	await_file(f, "up");
-	script(f, FAILED);
-	fencing_action(f->fencing,
-		       &(struct core_action){.type = CORE_ACTION_FENCE, .fence = {.operation = 9}});
-	assert_int_equal(await(f, CORE_EVENT_FENCE_DONE)->event.fence_done.operation, 9);
-	script(f, "touch $D/go\n");
-	fencing_action(f->fencing, &(struct core_action){.type = CORE_ACTION_FENCE,
-							 .fence = {.operation = 10}});
+	order_off(f, 9, 0, FAILED);
+	await_done(f, 9, RESOURCE_RESULT_FAILED);
+	order_off(f, 10, 0, "touch $D/go\n");
 	for (int i = 0; i < 2; i++) {
 		const struct core_event *e = &await(f, CORE_EVENT_FENCE_DONE)->event;
 
@@ -332,8 +268,9 @@ TEST(two_orders, setup, teardown)
 
 /* ---- checks ---- */
 
-static void check_now(struct fixture *f)
+static void check_now(struct fixture *f, const char *text)
 {
+	script(f, text);
 	f->fencing->check_at[1] = HA_TIME_ZERO;
 	fencing_dispatch(f->fencing, clock_boot());
 }
@@ -343,7 +280,7 @@ static void check_now(struct fixture *f)
 	"echo '{\"device\":\"d'$3'\",\"step\":\"status\",\"took_us\":3,'" \
 	"'\"text\":\"word\",\"ok\":'$ok'}'\n" END("done", "on")
 
-TEST(check, setup, teardown)
+AGENT_TEST(check)
 {
 	static const struct {
 		const char *script;
@@ -356,19 +293,17 @@ TEST(check, setup, teardown)
 		{CHECK("false", "false"), FENCE_CHECK_ERROR, "d1: word"},
 		{"exit 1\n", FENCE_CHECK_ERROR, "the fencing process failed"},
 	};
-	struct fixture *f = *state;
 	ha_time next;
 
-	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
+	EACH (row, table) {
 		const struct pending_event *e;
 
-		script(f, table[i].script);
-		check_now(f);
+		check_now(f, row->script);
 		e = await(f, CORE_EVENT_FENCE_CHECK);
 		assert_int_equal(e->event.fence_check.target, 1);
-		assert_int_equal(e->event.fence_check.check, table[i].check);
-		if (!strstr(e->text, table[i].text) || (!*table[i].text && e->text[0]))
-			fail_msg("%s: %s", table[i].text, e->text);
+		assert_int_equal(e->event.fence_check.check, row->check);
+		assert_has(e->text, row->text);
+		assert_true(*row->text || !*e->text);
 	}
 	/* the next one in an interval, more or less */
 	next = fencing_deadline(f->fencing);
@@ -377,26 +312,19 @@ TEST(check, setup, teardown)
 }
 
 /* None while an order is carried out; one that is under way is ended, without a result. */
-TEST(check_and_order, setup, teardown)
+AGENT_TEST(check_and_order)
 {
-	struct fixture *f = *state;
-
-	script(f, "touch $D/up; exec sleep 1000\n");
-	check_now(f);
+	check_now(f, HANGS);
 	await_file(f, "up");
-	script(f, CONFIRMED);
-	order(f, 5, 0, FENCE_ORDER_OFF);
-	assert_int_equal(await(f, CORE_EVENT_FENCE_DONE)->event.fence_done.result,
-			 RESOURCE_RESULT_OK);
-	while (f->fencing->jobs)
-		turn(f);
+	order_off(f, 5, 0, CONFIRMED);
+	await_done(f, 5, RESOURCE_RESULT_OK);
+	await_jobs(f);
 	assert_int_equal(f->w.queue.n, 0);
 	assert_int_equal(f->fencing->devices[0].state, FENCE_DEVICE_UNKNOWN);
-	assert_true(fencing_deadline(f->fencing).us != HA_TIME_NEVER.us); /* it is made again */
-	script(f, "touch $D/up2; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
-	order(f, 6, 0, FENCE_ORDER_OFF);
-	check_now(f);
+	assert_true(has_plans(f)); /* it is made again */
+	order_off(f, 6, 0, "touch $D/up2; while [ ! -e $D/go ]; do sleep 0.01; done\n" CONFIRMED);
 	await_file(f, "up2");
+	check_now(f, HANGS);
 	assert_null(f->fencing->jobs->next);
 }
 
@@ -404,18 +332,15 @@ TEST(check_and_order, setup, teardown)
 static void finish_own(struct fixture *f)
 {
 	f->fencing->check_at[0] = clock_boot();
-	do
-		turn(f);
-	while (f->fencing->jobs);
+	turn(f);
+	await_jobs(f);
 }
 
 /* X14: it takes its storage back, by every level; only what is news is said. */
-TEST(storage, setup, teardown)
+AGENT_TEST(storage)
 {
-	struct fixture *f = *state;
-
 	fencing_returned(f->fencing); /* there is none to take back */
-	assert_true(fencing_deadline(f->fencing).us == HA_TIME_NEVER.us);
+	assert_false(has_plans(f));
 	f->config.fencing.devices[0].cuts = f->config.fencing.devices[1].cuts = FENCE_CUTS_STORAGE;
 	f->config.nodes[0].n_fence_levels = 2;
 	script(f, END("failed", "unknown") "exit 1\n");
@@ -423,32 +348,30 @@ TEST(storage, setup, teardown)
 	assert_true(ha_time_reached(fencing_deadline(f->fencing), clock_boot()));
 	finish_own(f);
 	finish_own(f);
-	assert_log(f, "n1 n1 1 on\nn1 n1 1 on\n");
+	assert_log("n1 n1 1 on\nn1 n1 1 on\n");
 	assert_int_equal(f->w.n_said, 1);
 	assert_int_equal(f->w.said[0].id, EVENT_FENCE_ON);
 	assert_int_equal(f->w.said[0].arg[0], STORAGE_NOT_BACK);
-	assert_true(fencing_deadline(f->fencing).us != HA_TIME_NEVER.us);
+	assert_true(has_plans(f));
 	script(f, END("done", "on") "exit 0\n");
 	finish_own(f);
-	assert_log(f, "n1 n1 1 on\nn1 n1 1 on\nn1 n1 1 on\nn1 n1 2 on\n");
+	assert_log("n1 n1 1 on\nn1 n1 1 on\nn1 n1 1 on\nn1 n1 2 on\n");
 	assert_int_equal(f->w.n_said, 2);
 	assert_int_equal(f->w.said[1].arg[0], STORAGE_BACK);
-	assert_true(fencing_deadline(f->fencing).us == HA_TIME_NEVER.us);
+	assert_false(has_plans(f));
 }
 
-TEST(reload, setup, teardown)
+AGENT_TEST(reload)
 {
-	struct fixture *f = *state;
 	struct fencing *fencing = f->fencing;
 
-	script(f, CHECK("true", "true"));
-	check_now(f);
-	(void)await(f, CORE_EVENT_FENCE_CHECK);
+	check_now(f, CHECK("true", "true"));
+	await(f, CORE_EVENT_FENCE_CHECK);
 	/* the levels change places, and there is a third device */
 	f->config.nodes[1].fence[0].devices[0].device = 1;
 	f->config.nodes[1].fence[1].devices[0].device = 0;
 	f->config.nodes[1].fence[1].n_devices = 2;
-	f->config.nodes[1].fence[1].devices[1] = (struct fence_use_config){0, f->agent_name};
+	f->config.nodes[1].fence[1].devices[1] = (struct fence_use_config){0, text_of("plug")};
 	fencing_reload(f->fencing);
 	assert_int_equal(fencing->n_devices, 3);
 	assert_int_equal(fencing->devices[0].state, FENCE_DEVICE_NORMAL);
@@ -482,26 +405,33 @@ static void on_end(const struct fence_end *end, void *userdata)
 
 static int by_hand(struct fixture *f, enum fence_verb verb, uint8_t target)
 {
+	struct fence_order_by_hand wish = {.verb = verb,
+					   .target = target,
+					   .uid = 4,
+					   .step = on_step,
+					   .end = on_end,
+					   .userdata = f};
 	char why[FENCE_WHY] = "";
-	int r = fencing_order(f->fencing,
-			      &(struct fence_order_by_hand){.verb = verb,
-							    .target = target,
-							    .uid = 4,
-							    .step = on_step,
-							    .end = on_end,
-							    .userdata = f},
-			      why);
+	int r = fencing_order(f->fencing, &wish, why);
 
 	assert_int_equal(why[0] != '\0', r < 0);
 	return r;
 }
 
-TEST(by_hand, setup, teardown)
+/* Returns whether it went well. */
+static bool done_by_hand(struct fixture *f, enum fence_verb verb, const char *text)
 {
-	struct fixture *f = *state;
+	script(f, text);
+	assert_int_equal(by_hand(f, verb, 1), 0);
+	await_end(f);
+	return f->end.ok;
+}
+
+AGENT_TEST(by_hand)
+{
 	const struct core_event *e;
 
-	script(f, "[ $3 = 2 ] || {\n" FAILED "}\n" CONFIRMED);
+	script(f, AT_LEVEL_2(CONFIRMED));
 	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 1), 0);
 	f->fencing->jobs->incarnation = 7;
 	assert_int_equal(by_hand(f, FENCE_VERB_STATUS, 1), -EBUSY);
@@ -517,19 +447,15 @@ TEST(by_hand, setup, teardown)
 	assert_int_equal(f->w.said[0].arg[1], 0);
 	assert_int_equal(f->w.said[1].arg[0], FENCE_VERB_OFF);
 	assert_int_equal(f->w.said[1].arg[1], 2); /* confirmed */
-	assert_log(f, "n1 n2 1 off\nn1 n2 2 off\n");
+	assert_log("n1 n2 1 off\nn1 n2 2 off\n");
 	assert_true(e->fenced.since.us > 0 && e->fenced.since.us <= clock_boot().us);
 	/* no life of it is known: it was off then, and that is all */
-	script(f, CONFIRMED);
-	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 1), 0);
-	await_end(f);
+	done_by_hand(f, FENCE_VERB_OFF, CONFIRMED);
 	assert_int_equal(await(f, CORE_EVENT_FENCED)->event.fenced.incarnation, 0);
 }
 
-TEST(by_hand_refused, setup, teardown)
+AGENT_TEST(by_hand_refused)
 {
-	struct fixture *f = *state;
-
 	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 2), -EINVAL);
 	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 0), -EINVAL);
 	assert_int_equal(by_hand(f, FENCE_VERB_CHECK, 1), -EINVAL);
@@ -540,65 +466,46 @@ TEST(by_hand_refused, setup, teardown)
 }
 
 /* All levels are looked at, and all count. */
-TEST(look, setup, teardown)
+AGENT_TEST(look)
 {
-	struct fixture *f = *state;
-
-	script(f, "[ $3 = 1 ] || {\n" END("done", "off") "exit 0; }\n" END("done", "on"));
-	assert_int_equal(by_hand(f, FENCE_VERB_STATUS, 1), 0);
-	await_end(f);
-	assert_true(f->end.ok);
+	assert_true(done_by_hand(
+		f, FENCE_VERB_STATUS,
+		"[ $3 = 1 ] || {\n" END("done", "off") "exit 0; }\n" END("done", "on")));
 	assert_int_equal(f->end.power, FENCE_READ_ON);
 	assert_int_equal(f->w.n_said, 0);
-	script(f, "[ $3 = 2 ] || {\n" FAILED "}\n" END("done", "on"));
-	assert_int_equal(by_hand(f, FENCE_VERB_TEST, 1), 0);
-	await_end(f);
-	assert_false(f->end.ok);
+	assert_false(done_by_hand(f, FENCE_VERB_TEST, AT_LEVEL_2(END("done", "on"))));
 	assert_int_equal(f->w.n_said, 1); /* only how it ended */
-	assert_log(f, "n1 n2 1 status\nn1 n2 2 status\nn1 n2 1 test\nn1 n2 2 test\n");
+	assert_log("n1 n2 1 status\nn1 n2 2 status\nn1 n2 1 test\nn1 n2 2 test\n");
 }
 
-TEST(forgotten, setup, teardown)
+AGENT_TEST(forgotten)
 {
-	struct fixture *f = *state;
-
 	script(f, STEP("true", "on") END("done", "on"));
 	assert_int_equal(by_hand(f, FENCE_VERB_ON, 1), 0);
 	assert_true(fencing_forget(f->fencing, f));
 	assert_false(fencing_forget(f->fencing, f));
-	while (f->fencing->jobs)
-		turn(f);
+	await_jobs(f);
 	assert_int_equal(f->n_ends + f->n_steps, 0);
 	assert_int_equal(f->w.said[1].arg[1], 1); /* done */
 }
 
 /* The cluster's own order goes first. */
-TEST(core_before_hand, setup, teardown)
+AGENT_TEST(core_before_hand)
 {
-	struct fixture *f = *state;
-
-	script(f, "touch $D/up; exec sleep 1000\n");
+	script(f, HANGS);
 	assert_int_equal(by_hand(f, FENCE_VERB_CYCLE, 1), 0);
 	await_file(f, "up");
-	script(f, CONFIRMED);
-	order(f, 5, 0, FENCE_ORDER_OFF);
-	assert_int_equal(await(f, CORE_EVENT_FENCE_DONE)->event.fence_done.result,
-			 RESOURCE_RESULT_OK);
+	order_off(f, 5, 0, CONFIRMED);
+	await_done(f, 5, RESOURCE_RESULT_OK);
 	await_end(f);
 	assert_false(f->end.ok);
-	assert_int_equal(f->w.said[1].arg[1], 3);      /* failed */
-	assert_log(f, "n1 n2 1 cycle\nn1 n2 1 off\n"); /* no second level */
+	assert_int_equal(f->w.said[1].arg[1], 3);   /* failed */
+	assert_log("n1 n2 1 cycle\nn1 n2 1 off\n"); /* no second level */
 	order(f, 6, 0, FENCE_ORDER_OFF);
 	assert_int_equal(by_hand(f, FENCE_VERB_ON, 1), -EBUSY);
 }
 
 /* ---- while an order waits ---- */
-
-static void await_jobs(struct fixture *f)
-{
-	while (f->fencing->jobs)
-		turn(f);
-}
 
 static void make_tie(struct fixture *f)
 {
@@ -608,10 +515,8 @@ static void make_tie(struct fixture *f)
 }
 
 /* It is read once, before it counts as unreachable, and switched on a while later. */
-TEST(late, setup, teardown)
+AGENT_TEST(late)
 {
-	struct fixture *f = *state;
-
 	make_tie(f);
 	script(f, END("done", "off"));
 	fencing_late(f->fencing, 1);
@@ -619,30 +524,28 @@ TEST(late, setup, teardown)
 	fencing_late(f->fencing, 1); /* again and again */
 	assert_null(f->fencing->jobs);
 	assert_int_equal(f->w.queue.n, 0); /* it is no proof before an order needs one */
-	assert_true(fencing_deadline(f->fencing).us == HA_TIME_NEVER.us);
+	assert_false(has_plans(f));
 	fencing_waits(f->fencing, 1);
 	assert_int_equal(await(f, CORE_EVENT_FENCED)->event.fenced.node, 1);
-	assert_log(f, "n1 n2 1 status\n");
+	assert_log("n1 n2 1 status\n");
 	assert_true(ha_time_before(clock_boot(), fencing_deadline(f->fencing)));
 	f->fencing->on_at[1] = clock_boot();
 	fencing_dispatch(f->fencing, clock_boot());
 	await_jobs(f);
-	assert_log(f, "n1 n2 1 status\nn1 n2 1 on\n");
+	assert_log("n1 n2 1 status\nn1 n2 1 on\n");
 	assert_int_equal(f->w.n_said, 2);
 	assert_int_equal(f->w.said[1].id, EVENT_FENCE_ON);
-	assert_true(fencing_deadline(f->fencing).us == HA_TIME_NEVER.us);
+	assert_false(has_plans(f));
 	script(f, END("done", "on"));
 	fencing_waits(f->fencing, 1); /* it has power by now */
 	await_jobs(f);
 	assert_int_equal(f->w.queue.n, 0);
-	assert_true(fencing_deadline(f->fencing).us == HA_TIME_NEVER.us);
+	assert_false(has_plans(f));
 }
 
 /* What has begun counts when it ends; and one that was on then is read again. */
-TEST(late_and_waits, setup, teardown)
+AGENT_TEST(late_and_waits)
 {
-	struct fixture *f = *state;
-
 	fencing_late(f->fencing, 1); /* nobody would wait */
 	assert_null(f->fencing->jobs);
 	make_tie(f);
@@ -651,41 +554,27 @@ TEST(late_and_waits, setup, teardown)
 	await_jobs(f);
 	script(f, END("done", "off"));
 	fencing_waits(f->fencing, 1);
-	(void)await(f, CORE_EVENT_FENCED);
+	await(f, CORE_EVENT_FENCED);
 	f->fencing->early[1].began = HA_TIME_ZERO;
 	fencing_late(f->fencing, 1);
 	fencing_waits(f->fencing, 1);
-	(void)await(f, CORE_EVENT_FENCED);
+	await(f, CORE_EVENT_FENCED);
 	await_jobs(f);
-	assert_log(f, "n1 n2 1 status\nn1 n2 1 status\nn1 n2 1 status\n");
+	assert_log("n1 n2 1 status\nn1 n2 1 status\nn1 n2 1 status\n");
 }
 
 /* ---- this server itself ---- */
 
-static struct fence_end self_end;
-static unsigned int n_self_ends;
-
-static void on_self_end(const struct fence_end *end, void *userdata)
+AGENT_TEST(self)
 {
-	assert_null(userdata);
-	self_end = *end;
-	n_self_ends++;
-}
-
-TEST(self, setup, teardown)
-{
-	struct fixture *f = *state;
-
-	n_self_ends = 0;
-	assert_int_equal(fencing_self(f->fencing, FENCE_VERB_RESET, on_self_end, NULL), -ENODEV);
+	assert_int_equal(fencing_self(f->fencing, FENCE_VERB_RESET, on_end, f), -ENODEV);
 	f->config.nodes[0].n_fence_levels = 2;
-	script(f, "[ $3 = 2 ] || {\n" FAILED "}\n" END("done", "unknown"));
-	assert_int_equal(fencing_self(f->fencing, FENCE_VERB_RESET, on_self_end, NULL), 0);
-	while (f->fencing->jobs)
-		turn(f);
-	assert_int_equal(n_self_ends, 1);
-	assert_true(self_end.ok);
-	assert_log(f, "n1 n1 1 reset\nn1 n1 2 reset\n");
+	script(f, AT_LEVEL_2(END("done", "unknown")));
+	assert_int_equal(fencing_self(f->fencing, FENCE_VERB_RESET, on_end, f), 0);
+	await_jobs(f);
+	assert_int_equal(f->n_ends, 1);
+	assert_true(f->end.ok);
+	assert_log("n1 n1 1 reset\nn1 n1 2 reset\n");
 	assert_int_equal(f->w.queue.n, 0);
 }
 

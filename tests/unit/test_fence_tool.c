@@ -3,27 +3,11 @@
  * for agents and secrets are files of root. */
 #include "fence/tool.h"
 #include "include/fence.h"
+#include "tests/unit/support.h"
 
-#include "tests/unit/test.h"
-#include "util/clock.h"
-
-#include <dirent.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
 #include <sysexits.h>
-#include <unistd.h>
 
-#define SECRET	 "s3cr3t-w0rd"
-#define LIMIT_US (20 * USEC_PER_SEC) /* for what takes well under a second */
+#define SECRET "s3cr3t-w0rd"
 
 /* Plays a fence agent: how is its parameter `mode`, its device's state is a file. */
 static const char player[] =
@@ -65,231 +49,176 @@ static const char player[] =
 	"*) exit 1;;\n"
 	"esac\n";
 
-static const char metadata_head[] =
-	"<?xml version=\"1.0\" ?>\n<resource-agent name=\"fence_player\" shortdesc=\"x\">\n"
-	"<parameters>\n"
-	"<parameter name=\"action\" unique=\"0\" required=\"1\"><content type=\"string\" "
-	"default=\"reboot\"/></parameter>\n"
-	"<parameter name=\"mode\" required=\"1\"><content type=\"string\"/></parameter>\n"
-	"<parameter name=\"password\" required=\"0\" obsoletes=\"passwd\"><content "
-	"type=\"string\"/></parameter>\n"
-	"<parameter name=\"ipport\" required=\"0\"><content type=\"integer\" "
-	"default=\"1\"/></parameter>\n"
-	"<parameter name=\"plug\" required=\"1\" obsoletes=\"port\"><content "
-	"type=\"string\"/></parameter>\n"
-	"<parameter name=\"method\" required=\"0\"><content type=\"select\" default=\"onoff\">"
-	"<option "
-	"value=\"onoff\"/><option value=\"cycle\"/></content></parameter>\n"
-	"</parameters>\n<actions>\n<action name=\"on\" automatic=\"0\"/>\n<action name=\"off\"/>\n"
-	"<action name=\"status\"/>\n<action name=\"monitor\"/>\n";
-static const char metadata_tail[] = "</actions>\n</resource-agent>\n";
-
-#define DEVICES 3
+#define NODE_GIVES_BACK "<action name='on' on_target='1' automatic='1'/>"
+#define DEVICES		3
 
 struct world {
-	char directory[64], path[384], agent[384], secret[384];
-	char text[DEVICES][3][400];
-	char *parameters[DEVICES][3], *secrets[DEVICES][2];
-	char plugs[DEVICES][8];
-	struct config *config;
+	char *agent;
+	char *parameters[DEVICES][3], *secrets[2];
+	struct config config;
+	uint8_t self; /* the node that runs it; the target is always n2 */
 	/* of the newest run */
+	pid_t pid;
+	int fd;
 	char output[64 * 1024];
-	size_t n_output;
-	int code;
 	struct fence_line end;
 	uint64_t took_us;
 };
 
-static const char *in(struct world *w, const char *name)
+static void metadata(const char *more_actions)
 {
-	(void)snprintf(w->path, sizeof w->path, "%s/%s", w->directory, name);
-	return w->path;
+	scratch_write(
+		"metadata",
+		text_of("<?xml version='1.0' ?>\n<resource-agent name='fence_player' shortdesc='x'><parameters>\n"
+			"<parameter name='action' unique='0' required='1'>"
+			"<content type='string' default='reboot'/></parameter>\n"
+			"<parameter name='mode' required='1'><content type='string'/></parameter>\n"
+			"<parameter name='password' required='0' obsoletes='passwd'>"
+			"<content type='string'/></parameter>\n"
+			"<parameter name='ipport' required='0'><content type='integer' default='1'/></parameter>\n"
+			"<parameter name='plug' required='1' obsoletes='port'>"
+			"<content type='string'/></parameter>\n"
+			"<parameter name='method' required='0'><content type='select' default='onoff'>"
+			"<option value='onoff'/><option value='cycle'/></content></parameter>\n"
+			"</parameters><actions><action name='on' automatic='0'/><action name='off'/>\n"
+			"<action name='status'/><action name='monitor'/>%s</actions></resource-agent>\n",
+			more_actions),
+		0600);
 }
 
-static void write_file(struct world *w, const char *name, const char *text, mode_t mode)
+static void set_mode(struct world *w, uint8_t device, const char *mode)
 {
-	int fd = open(in(w, name), O_WRONLY | O_CREAT | O_TRUNC, 0600);
-
-	assert_true(fd >= 0);
-	assert_int_equal(write(fd, text, strlen(text)), strlen(text));
-	assert_int_equal(fchmod(fd, mode), 0);
-	assert_int_equal(close(fd), 0);
+	w->parameters[device][0] = text_of("mode=%s", mode);
 }
 
-static const char *read_file(struct world *w, const char *name)
+static void set_timeouts(struct world *w, uint64_t ms)
 {
-	static char text[4096];
-	int fd = open(in(w, name), O_RDONLY);
-	ssize_t n = fd < 0 ? 0 : read(fd, text, sizeof text - 1);
-
-	text[n > 0 ? n : 0] = '\0';
-	if (fd >= 0)
-		(void)close(fd);
-	return text;
+	for (int i = 0; i < DEVICES; i++)
+		w->config.fencing.devices[i].timeout_us = ms * USEC_PER_MSEC;
 }
 
-static void metadata(struct world *w, const char *more_actions)
+/* One more use of a device in level 1 of n2. */
+static void add_plug(struct world *w, uint8_t device, const char *plug)
 {
-	char text[4096];
+	struct fence_level_config *level = &w->config.nodes[1].fence[0];
 
-	(void)snprintf(text, sizeof text, "%s%s%s", metadata_head, more_actions, metadata_tail);
-	write_file(w, "metadata", text, 0600);
+	level->devices[level->n_devices++] =
+		(struct fence_use_config){device, *plug ? text_of("%s", plug) : NULL};
+	w->config.nodes[1].n_fence_levels = 1;
 }
 
-/* Device i, in level 1 of n2; a plug makes it one more use of the same device. */
+/* The next device, d1 at first, and its use. */
 static void add(struct world *w, const char *mode, const char *plug)
 {
-	struct fencing_config *f = &w->config->fencing;
-	struct fence_level_config *level = &w->config->nodes[1].fence[0];
-	uint8_t i = f->n_devices++, use = level->n_devices++;
-	struct fence_device_config *d = &f->devices[i];
+	uint8_t i = w->config.fencing.n_devices++;
 
-	(void)snprintf(d->name, sizeof d->name, "d%u", i + 1U);
-	d->agent = w->agent;
-	d->timeout_us = 5 * USEC_PER_SEC;
-	(void)snprintf(w->text[i][0], sizeof w->text[i][0], "mode=%s", mode);
-	(void)snprintf(w->text[i][2], sizeof w->text[i][2], "password=%s", w->secret);
-	w->parameters[i][0] = w->text[i][0];
-	w->secrets[i][0] = w->text[i][2];
-	d->parameters = w->parameters[i];
-	d->secrets = w->secrets[i];
-	level->devices[use].device = i;
-	(void)snprintf(w->plugs[use], sizeof w->plugs[use], "%s", plug);
-	level->devices[use].plug = *plug ? w->plugs[use] : NULL;
-	w->config->nodes[1].n_fence_levels = 1;
+	w->config.fencing.devices[i] = (struct fence_device_config){.name = {'d', (char)('1' + i)},
+								    .agent = w->agent,
+								    .timeout_us = 5 * USEC_PER_SEC,
+								    .parameters = w->parameters[i],
+								    .secrets = w->secrets};
+	set_mode(w, i, mode);
+	add_plug(w, i, plug);
 }
 
-static void add_plug(struct world *w, const char *plug)
+static void use_agent(struct world *w, const char *name)
 {
-	struct fence_level_config *level = &w->config->nodes[1].fence[0];
-	uint8_t use = level->n_devices++;
-
-	(void)snprintf(w->plugs[use], sizeof w->plugs[use], "%s", plug);
-	level->devices[use] = (struct fence_use_config){0, w->plugs[use]};
-}
-
-static void make_agent(struct world *w, const char *name)
-{
-	write_file(w, name, player, 0700);
-	(void)snprintf(w->agent, sizeof w->agent, "%s", in(w, name));
+	scratch_write(name, player, 0700);
+	w->agent = in_scratch(name);
 }
 
 static int set_up(void **state)
 {
-	struct world *w = calloc(1, sizeof *w);
+	static struct world w;
 
-	assert_non_null(w);
-	w->config = calloc(1, sizeof *w->config);
-	assert_non_null(w->config);
-	(void)snprintf(w->directory, sizeof w->directory, "/tmp/hf-fence-XXXXXX");
-	assert_non_null(mkdtemp(w->directory));
-	make_agent(w, "fence_player");
-	metadata(w, "");
-	write_file(w, "secret", SECRET "\nsecond line\n", 0600);
-	(void)snprintf(w->secret, sizeof w->secret, "%s", in(w, "secret"));
-	w->config->n_nodes = 2;
-	(void)snprintf(w->config->nodes[0].name, NAME_SIZE, "n1");
-	(void)snprintf(w->config->nodes[1].name, NAME_SIZE, "n2");
-	*state = w;
+	w = (struct world){.config = {.n_nodes = 2, .nodes = {{.name = "n1"}, {.name = "n2"}}}};
+	scratch_new(state);
+	use_agent(&w, "fence_player");
+	metadata("");
+	scratch_write("secret", SECRET "\nsecond line\n", 0600);
+	w.secrets[0] = text_of("password=%s", in_scratch("secret"));
+	*state = &w;
 	return 0;
 }
 
-static int tear_down(void **state)
-{
-	struct world *w = *state;
-	DIR *dir = opendir(w->directory);
-
-	for (struct dirent *e; dir && (e = readdir(dir));)
-		(void)unlink(in(w, e->d_name));
-	if (dir)
-		(void)closedir(dir);
-	(void)rmdir(w->directory);
-	free(w->config);
-	free(w);
-	return 0;
-}
+#define TOOL_TEST(what) TEST_WITH(what, struct world *w, set_up, scratch_remove)
 
 /* ---- runs ---- */
 
-static pid_t launch(struct world *w, enum fence_verb verb, uint8_t self, int *ret_fd)
+static void launch(struct world *w, enum fence_verb verb)
 {
-	struct fence_task task = {
-		.config = w->config, .self = self, .target = 1, .level = 0, .verb = verb};
+	struct fence_task task = {.config = &w->config, .self = w->self, .target = 1, .verb = verb};
 	int fds[2];
-	pid_t pid;
 
+	(void)unlink(in_scratch("log"));
 	assert_int_equal(pipe2(fds, O_CLOEXEC), 0);
-	pid = fork();
-	assert_true(pid >= 0);
-	if (pid == 0) {
+	w->pid = forked();
+	if (w->pid == 0) {
 		(void)close(fds[0]);
 		task.out = fds[1];
 		_exit(fence_tool_do(&task));
 	}
 	(void)close(fds[1]);
-	*ret_fd = fds[0];
-	return pid;
+	w->fd = fds[0];
 }
 
-static void collect(struct world *w, pid_t pid, int fd)
+/* Returns whether it went well, which its last line and its exit code say alike. */
+static bool collect(struct world *w)
 {
-	ha_time limit = ha_time_add(clock_boot(), LIMIT_US);
-	int status = 0;
-	ssize_t n = 1;
+	size_t n = 0;
 	char *last;
 
-	w->n_output = 0;
-	while (n > 0 && ha_time_before(clock_boot(), limit)) {
-		struct pollfd p = {.fd = fd, .events = POLLIN};
-
-		if (poll(&p, 1, 1000) <= 0)
-			continue;
-		n = read(fd, w->output + w->n_output, sizeof w->output - w->n_output - 1);
-		w->n_output += n > 0 ? (size_t)n : 0;
+	for (ssize_t got = 1; got > 0; n += (size_t)got) {
+		assert_true(readable(w->fd, PATIENCE_MS));
+		got = read(w->fd, w->output + n, sizeof w->output - n - 1);
+		assert_true(got >= 0);
 	}
-	assert_int_equal(n, 0);
-	w->output[w->n_output] = '\0';
-	(void)close(fd);
-	assert_int_equal(waitpid(pid, &status, 0), pid);
-	assert_true(WIFEXITED(status));
-	w->code = WEXITSTATUS(status);
-	assert_true(w->n_output > 0 && w->output[w->n_output - 1] == '\n');
-	last = memrchr(w->output, '\n', w->n_output - 1);
+	w->output[n] = '\0';
+	(void)close(w->fd);
+	assert_true(n > 0 && w->output[n - 1] == '\n');
+	last = memrchr(w->output, '\n', n - 1);
 	last = last ? last + 1 : w->output;
 	assert_int_equal(fence_line_parse(last, strlen(last), &w->end), 0);
 	assert_true(w->end.is_end);
+	assert_in_range(exit_of(w->pid), !w->end.end.ok, w->end.end.ok ? 0 : 255);
+	assert_lacks(w->output, SECRET);
+	return w->end.end.ok;
 }
 
-static void run(struct world *w, enum fence_verb verb)
+static bool run(struct world *w, enum fence_verb verb)
 {
 	ha_time begin = clock_boot();
-	int fd;
-	pid_t pid = launch(w, verb, 0, &fd);
 
-	collect(w, pid, fd);
-	w->took_us = ha_time_since(clock_boot(), begin);
-	assert_int_equal(w->code == 0, w->end.end.ok);
-	assert_null(strstr(w->output, SECRET));
+	launch(w, verb);
+	collect(w);
+	w->took_us = us_since(begin);
+	assert_true(w->took_us < 20 * USEC_PER_SEC); /* no timeout is as long */
+	return w->end.end.ok;
 }
 
-static void assert_says(const struct world *w, const char *text)
+static void confirms(struct world *w)
 {
-	if (!strstr(w->output, text))
-		fail_msg("no \"%s\" in: %s", text, w->output);
+	assert_true(run(w, FENCE_VERB_OFF) && w->end.confirmed);
 }
+
+static void fails(struct world *w, enum fence_verb verb, const char *says)
+{
+	assert_false(run(w, verb) || w->end.confirmed);
+	assert_has(w->output, says);
+}
+
+/* What agents were asked in the newest run. */
+#define assert_calls(lines) assert_string_equal(scratch_read("log"), lines)
 
 /* ---- off ---- */
 
-TEST(off, set_up, tear_down)
+TOOL_TEST(off)
 {
-	struct world *w = *state;
-
 	add(w, "ok", "");
-	run(w, FENCE_VERB_OFF);
-	assert_true(w->end.confirmed);
+	confirms(w);
 	assert_int_equal(w->end.end.power, FENCE_READ_OFF);
-	assert_string_equal(read_file(w, "log"), "ok x off\nok x status\n");
-	assert_says(w, "\"step\":\"off\"");
+	assert_calls("ok x off\nok x status\n");
+	assert_has(w->output, "\"step\":\"off\"");
 	run(w, FENCE_VERB_STATUS);
 	assert_int_equal(w->end.end.power, FENCE_READ_OFF);
 	run(w, FENCE_VERB_ON);
@@ -299,7 +228,7 @@ TEST(off, set_up, tear_down)
 }
 
 /* Whatever an agent does wrong: not confirmed, and why. */
-TEST(never_confirmed, set_up, tear_down)
+TOOL_TEST(never_confirmed)
 {
 	static const struct {
 		const char *mode, *says;
@@ -316,104 +245,78 @@ TEST(never_confirmed, set_up, tear_down)
 		{"split", "exit status 1", 5000},
 		{"broken", "sh: syntax error", 1000},
 	};
-	struct world *w = *state;
 
 	add(w, "", "");
-	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
-		(void)snprintf(w->text[0][0], sizeof w->text[0][0], "mode=%s", table[i].mode);
-		w->config->fencing.devices[0].timeout_us = table[i].timeout_ms * USEC_PER_MSEC;
-		run(w, FENCE_VERB_OFF);
-		assert_false(w->end.confirmed || w->end.end.ok);
-		assert_int_not_equal(w->code, 0);
+	EACH (row, table) {
+		set_mode(w, 0, row->mode);
+		set_timeouts(w, row->timeout_ms);
+		fails(w, FENCE_VERB_OFF, row->says);
 		assert_int_not_equal(w->end.end.power, FENCE_READ_OFF);
-		assert_says(w, table[i].says);
 	}
 }
 
 /* Exit code 2 of `status` without a word, and a state that comes a while after the order. */
-TEST(confirmed_by_reading, set_up, tear_down)
+TOOL_TEST(confirmed_by_reading)
 {
-	struct world *w = *state;
-
 	add(w, "mute", "");
-	run(w, FENCE_VERB_OFF);
-	assert_true(w->end.confirmed);
-	(void)snprintf(w->text[0][0], sizeof w->text[0][0], "mode=late");
-	run(w, FENCE_VERB_OFF);
-	assert_true(w->end.confirmed);
+	confirms(w);
+	set_mode(w, 0, "late");
+	confirms(w);
 	assert_true(w->took_us >= USEC_PER_SEC);
-	assert_says(w, "Status: ON");
+	assert_has(w->output, "Status: ON");
 }
 
 /* Ours have read it by themselves; but of two, each is read when all have been ordered. */
-TEST(own, set_up, tear_down)
+TOOL_TEST(own)
 {
-	struct world *w = *state;
-
-	make_agent(w, "fence_holdfast_player");
+	use_agent(w, "fence_holdfast_player");
 	add(w, "lying", "");
-	run(w, FENCE_VERB_OFF);
-	assert_true(w->end.confirmed);
-	assert_string_equal(read_file(w, "log"), "lying x off\n");
+	confirms(w);
+	assert_calls("lying x off\n");
 	add(w, "ok", "");
-	w->config->fencing.devices[0].timeout_us = w->config->fencing.devices[1].timeout_us =
-		USEC_PER_SEC;
-	run(w, FENCE_VERB_OFF);
-	assert_false(w->end.end.ok);
-	assert_says(w, "d1: told to switch off, but still on");
+	set_timeouts(w, 1000);
+	fails(w, FENCE_VERB_OFF, "d1: told to switch off, but still on");
 }
 
 /* Not both: not off. */
-TEST(two_devices, set_up, tear_down)
+TOOL_TEST(two_devices)
 {
-	struct world *w = *state;
-
 	add(w, "ok", "1");
 	add(w, "fail", "2");
-	run(w, FENCE_VERB_OFF);
-	assert_false(w->end.end.ok);
+	fails(w, FENCE_VERB_OFF, "d2:2: off: ERROR: Failed: no plug");
 	assert_int_equal(w->end.end.power, FENCE_READ_UNKNOWN);
-	assert_says(w, "d2:2: off: ERROR: Failed: no plug");
-	(void)snprintf(w->text[1][0], sizeof w->text[1][0], "mode=ok");
-	run(w, FENCE_VERB_OFF);
-	assert_true(w->end.confirmed);
-	(void)snprintf(w->text[1][0], sizeof w->text[1][0], "mode=lying");
-	w->config->fencing.devices[0].timeout_us = w->config->fencing.devices[1].timeout_us =
-		USEC_PER_SEC;
-	run(w, FENCE_VERB_OFF);
-	assert_false(w->end.end.ok);
+	set_mode(w, 1, "ok");
+	confirms(w);
+	set_mode(w, 1, "lying");
+	set_timeouts(w, 1000);
+	fails(w, FENCE_VERB_OFF, "");
 }
 
-/* Plugs of one device one after the other; several devices at once. */
-TEST(order, set_up, tear_down)
+/* Plugs of one device come one after the other. */
+TOOL_TEST(order)
 {
-	struct world *w = *state;
-
 	add(w, "ok", "3");
-	add_plug(w, "4");
-	run(w, FENCE_VERB_OFF);
-	assert_true(w->end.confirmed);
-	assert_string_equal(read_file(w, "log"), "ok 3 off\nok 4 off\nok 3 status\nok 4 status\n");
-	assert_int_equal(config_fence_level_us(w->config, 1, 0), 10 * USEC_PER_SEC);
-	assert_int_equal(config_fence_level_us(w->config, 1, 1), 0);
-	assert_int_equal(config_fence_level_us(w->config, 0, 0), 0);
+	add_plug(w, 0, "4");
+	confirms(w);
+	assert_calls("ok 3 off\nok 4 off\nok 3 status\nok 4 status\n");
+	assert_int_equal(config_fence_level_us(&w->config, 1, 0), 10 * USEC_PER_SEC);
+	assert_int_equal(config_fence_level_us(&w->config, 1, 1), 0);
+	assert_int_equal(config_fence_level_us(&w->config, 0, 0), 0);
 }
 
-TEST(side_by_side, set_up, tear_down)
+/* Several devices come at once. */
+TOOL_TEST(side_by_side)
 {
-	struct world *w = *state;
-
 	add(w, "hang", "");
 	add(w, "hang", "");
-	w->config->fencing.devices[0].timeout_us = w->config->fencing.devices[1].timeout_us =
-		USEC_PER_SEC;
+	set_timeouts(w, 1000);
 	run(w, FENCE_VERB_OFF);
 	assert_true(w->took_us < 2 * USEC_PER_SEC);
 }
 
 /* ---- secrets ---- */
 
-TEST(secrets, set_up, tear_down)
+TOOL_TEST(secrets)
 {
 	static const struct {
 		const char *text;
@@ -427,226 +330,158 @@ TEST(secrets, set_up, tear_down)
 		{SECRET "\n", 0620, "can be written by users other than root"},
 		{"\n" SECRET, 0600, "is empty"},
 	};
-	struct world *w = *state;
 
 	add(w, "secret", "");
-	for (size_t i = 0; i < sizeof table / sizeof *table; i++) {
-		(void)unlink(in(w, "log"));
-		write_file(w, "secret", table[i].text, table[i].mode);
-		run(w, FENCE_VERB_OFF);
-		assert_int_equal(w->end.confirmed, table[i].says == NULL);
-		if (table[i].says)
-			assert_says(w, table[i].says);
-		assert_int_equal(*read_file(w, "log") == '\0', table[i].says != NULL);
+	EACH (row, table) {
+		scratch_write("secret", row->text, row->mode);
+		if (row->says) {
+			fails(w, FENCE_VERB_OFF, row->says);
+			assert_calls("");
+		} else {
+			confirms(w);
+		}
 	}
-	assert_int_equal(chown(in(w, "secret"), 1, 0), 0);
-	run(w, FENCE_VERB_OFF);
-	assert_says(w, "does not belong to root");
-	(void)unlink(in(w, "secret"));
-	run(w, FENCE_VERB_OFF);
-	assert_says(w, "No such file");
+	assert_int_equal(chown(in_scratch("secret"), 1, 0), 0);
+	fails(w, FENCE_VERB_OFF, "does not belong to root");
+	(void)unlink(in_scratch("secret"));
+	fails(w, FENCE_VERB_OFF, "No such file");
 }
 
 /* Nor is an agent run that somebody else could have written, or that is not there. */
-TEST(agent_file, set_up, tear_down)
+TOOL_TEST(agent_file)
 {
-	struct world *w = *state;
-
 	add(w, "ok", "");
 	assert_int_equal(chmod(w->agent, 0777), 0);
-	run(w, FENCE_VERB_OFF);
-	assert_says(w, "can be written by users other than root");
+	fails(w, FENCE_VERB_OFF, "can be written by users other than root");
+	assert_calls("");
 	assert_int_equal(chmod(w->agent, 0600), 0);
-	run(w, FENCE_VERB_OFF);
-	assert_says(w, "cannot execute the program");
+	fails(w, FENCE_VERB_OFF, "cannot execute the program");
+	assert_calls("");
 	(void)unlink(w->agent);
-	run(w, FENCE_VERB_OFF);
-	assert_says(w, "No such file");
-	(void)snprintf(w->agent, sizeof w->agent, "fence_of_nobody");
-	run(w, FENCE_VERB_OFF);
-	assert_says(w, "there is no fence agent fence_of_nobody in /usr/");
-	assert_string_equal(read_file(w, "log"), "");
+	fails(w, FENCE_VERB_OFF, "No such file");
+	assert_calls("");
+	w->config.fencing.devices[0].agent = text_of("fence_of_nobody");
+	fails(w, FENCE_VERB_OFF, "there is no fence agent fence_of_nobody in /usr/");
+	assert_calls("");
 }
 
 /* ---- ends ---- */
 
-static pid_t pid_in(struct world *w, const char *name)
+/* A number that an agent writes to a file. */
+static pid_t pid_in(const char *name)
 {
-	ha_time limit = ha_time_add(clock_boot(), LIMIT_US);
-	long pid = 0;
-
-	while (pid <= 0 && ha_time_before(clock_boot(), limit)) {
-		pid = strtol(read_file(w, name), NULL, 10);
-		(void)poll(NULL, 0, 5);
-	}
-	assert_true(pid > 1);
-	return (pid_t)pid;
+	WAIT_FOR(atoi(scratch_read(name)) > 1);
+	return atoi(scratch_read(name));
 }
 
-static void assert_ends(pid_t pid)
+/* Returns the process of an agent that hangs, with no timeout in sight. */
+static pid_t launch_hanging(struct world *w)
 {
-	ha_time limit = ha_time_add(clock_boot(), LIMIT_US);
-
-	while (kill(pid, 0) == 0 && ha_time_before(clock_boot(), limit))
-		(void)poll(NULL, 0, 5);
-	assert_int_equal(kill(pid, 0), -1);
+	add(w, "hang", "");
+	set_timeouts(w, 10 * PATIENCE_MS);
+	launch(w, FENCE_VERB_OFF);
+	return pid_in("pid");
 }
 
 /* What it started ends with it, even in a session of its own. */
-TEST(ended, set_up, tear_down)
+TOOL_TEST(ended)
 {
-	struct world *w = *state;
-	pid_t pid, agent, stray;
-	int fd;
+	pid_t agent = launch_hanging(w), stray = pid_in("stray");
 
-	add(w, "hang", "");
-	w->config->fencing.devices[0].timeout_us = 60 * USEC_PER_SEC;
-	pid = launch(w, FENCE_VERB_OFF, 0, &fd);
-	agent = pid_in(w, "pid");
-	stray = pid_in(w, "stray");
-	assert_int_equal(kill(pid, SIGTERM), 0);
-	collect(w, pid, fd);
-	assert_false(w->end.end.ok);
-	assert_says(w, "was stopped");
-	assert_ends(agent);
-	assert_ends(stray);
+	assert_int_equal(kill(w->pid, SIGTERM), 0);
+	assert_false(collect(w));
+	assert_has(w->output, "was stopped");
+	WAIT_FOR(kill(agent, 0) < 0 && kill(stray, 0) < 0);
 }
 
-TEST(nobody_listens, set_up, tear_down)
+TOOL_TEST(nobody_listens)
 {
-	struct world *w = *state;
-	pid_t pid, agent;
-	int fd, status;
+	pid_t agent = launch_hanging(w);
 
-	add(w, "hang", "");
-	w->config->fencing.devices[0].timeout_us = 60 * USEC_PER_SEC;
-	pid = launch(w, FENCE_VERB_OFF, 0, &fd);
-	agent = pid_in(w, "pid");
-	(void)close(fd);
-	assert_int_equal(waitpid(pid, &status, 0), pid);
-	assert_ends(agent);
+	(void)close(w->fd);
+	exit_of(w->pid);
+	WAIT_FOR(kill(agent, 0) < 0);
 }
 
 /* Killed as nothing can be caught: its agents are killed by the kernel. */
-TEST(killed, set_up, tear_down)
+TOOL_TEST(killed)
 {
-	struct world *w = *state;
-	pid_t pid, agent;
-	int fd, status;
+	pid_t agent = launch_hanging(w);
 
-	add(w, "hang", "");
-	w->config->fencing.devices[0].timeout_us = 60 * USEC_PER_SEC;
-	pid = launch(w, FENCE_VERB_OFF, 0, &fd);
-	agent = pid_in(w, "pid");
-	assert_int_equal(kill(pid, SIGKILL), 0);
-	assert_int_equal(waitpid(pid, &status, 0), pid);
-	assert_ends(agent);
-	(void)kill(-agent, SIGKILL);		 /* what the agent itself had started is left, */
-	(void)kill(pid_in(w, "stray"), SIGKILL); /* and this one has a session of its own */
-	(void)close(fd);
+	kill_child(w->pid);
+	WAIT_FOR(kill(agent, 0) < 0);
+	(void)kill(-agent, SIGKILL);	      /* what the agent itself had started is left, */
+	(void)kill(pid_in("stray"), SIGKILL); /* and this one has a session of its own */
+	(void)close(w->fd);
 }
 
 /* ---- the other orders ---- */
 
-TEST(check, set_up, tear_down)
+/* An order that only looks: it says this, or with NULL goes well, and switches nothing off. */
+static void looks(struct world *w, enum fence_verb verb, const char *says)
 {
-	struct world *w = *state;
+	if (says)
+		fails(w, verb, says);
+	else
+		assert_true(run(w, verb));
+	assert_lacks(scratch_read("log"), "off");
+}
 
+TOOL_TEST(check)
+{
 	add(w, "ok", "1");
-	run(w, FENCE_VERB_CHECK);
-	assert_int_equal(w->code, 0);
-	assert_string_equal(read_file(w, "log"), "ok 1 monitor\nok 1 status\n");
+	looks(w, FENCE_VERB_CHECK, NULL);
+	assert_calls("ok 1 monitor\nok 1 status\n");
 	add(w, "fail", "2");
-	run(w, FENCE_VERB_CHECK);
-	assert_int_not_equal(w->code, 0);
-	assert_says(w, "d2:2: monitor: ERROR: Failed: no plug");
-	assert_null(strstr(read_file(w, "log"), "off"));
+	looks(w, FENCE_VERB_CHECK, "d2:2: monitor: ERROR: Failed: no plug");
 }
 
-TEST(test, set_up, tear_down)
+TOOL_TEST(test)
 {
-	struct world *w = *state;
-	char wrong[] = "ipport=many", unknown[] = "colour=red";
-
 	add(w, "ok", "1");
-	run(w, FENCE_VERB_TEST);
-	assert_int_equal(w->code, 0);
-	w->parameters[0][1] = wrong;
-	run(w, FENCE_VERB_TEST);
-	assert_int_not_equal(w->code, 0);
-	assert_says(w, "ipport must be a number, not");
-	w->parameters[0][1] = unknown;
-	run(w, FENCE_VERB_TEST);
-	assert_says(w, "the fence agent has no parameter colour");
+	looks(w, FENCE_VERB_TEST, NULL);
+	w->parameters[0][1] = text_of("ipport=many");
+	looks(w, FENCE_VERB_TEST, "ipport must be a number, not");
+	w->parameters[0][1] = text_of("colour=red");
+	looks(w, FENCE_VERB_TEST, "the fence agent has no parameter colour");
 	w->parameters[0][1] = NULL;
-	w->config->nodes[1].fence[0].devices[0].plug = NULL;
-	run(w, FENCE_VERB_TEST);
-	assert_says(w, "the fence agent needs a plug");
-	write_file(w, "metadata", "<resource-agent><nonsense>", 0600);
-	run(w, FENCE_VERB_TEST);
-	assert_says(w, "is not XML");
-	assert_null(strstr(read_file(w, "log"), "off"));
+	w->config.nodes[1].fence[0].devices[0].plug = NULL;
+	looks(w, FENCE_VERB_TEST, "the fence agent needs a plug");
+	scratch_write("metadata", "<resource-agent><nonsense>", 0600);
+	looks(w, FENCE_VERB_TEST, "is not XML");
 }
 
-static const char *last_call(struct world *w)
+TOOL_TEST(as_the_agent_offers)
 {
-	const char *text = read_file(w, "log");
-	static char line[128];
-	const char *at = text;
-
-	for (const char *p = text; *p; p++)
-		if (*p == '\n' && p[1])
-			at = p + 1;
-	(void)snprintf(line, sizeof line, "%s", at);
-	line[strcspn(line, "\n")] = '\0';
-	return line;
-}
-
-TEST(as_the_agent_offers, set_up, tear_down)
-{
-	struct world *w = *state;
-	pid_t pid;
-	int fd;
-
 	add(w, "ok", "1");
-	metadata(w, "<action name=\"reset\"/><action name=\"cycle\"/><action name=\"diag\"/>");
+	metadata("<action name='reset'/><action name='cycle'/><action name='diag'/>");
 	run(w, FENCE_VERB_RESET);
-	assert_string_equal(read_file(w, "log"), "ok 1 reset\n");
+	assert_calls("ok 1 reset\n");
 	run(w, FENCE_VERB_CYCLE);
-	assert_string_equal(last_call(w), "ok 1 cycle");
+	assert_calls("ok 1 cycle\n");
 	run(w, FENCE_VERB_DIAG);
-	assert_string_equal(last_call(w), "ok 1 diag");
-	metadata(w, "<action name=\"reboot\"/>");
+	assert_calls("ok 1 diag\n");
+	metadata("<action name='reboot'/>");
 	run(w, FENCE_VERB_RESET);
-	assert_string_equal(last_call(w), "ok 1 reboot-cycle");
-	run(w, FENCE_VERB_DIAG);
-	assert_false(w->end.end.ok);
-	assert_says(w, "has no action diag");
+	assert_calls("ok 1 reboot-cycle\n");
+	fails(w, FENCE_VERB_DIAG, "has no action diag");
 	/* off and on by us, but never of this server itself */
-	metadata(w, "");
-	(void)unlink(in(w, "log"));
+	metadata("");
 	run(w, FENCE_VERB_RESET);
-	assert_string_equal(read_file(w, "log"), "ok 1 off\nok 1 status\nok 1 on\n");
-	(void)unlink(in(w, "log"));
-	pid = launch(w, FENCE_VERB_RESET, 1, &fd);
-	collect(w, pid, fd);
-	assert_false(w->end.end.ok);
-	assert_says(w, "cannot switch itself on again");
-	assert_string_equal(read_file(w, "log"), "");
+	assert_calls("ok 1 off\nok 1 status\nok 1 on\n");
+	w->self = 1;
+	fails(w, FENCE_VERB_RESET, "cannot switch itself on again");
+	assert_calls("");
 }
 
 /* All of a level are read off before anything is switched on. */
-TEST(cycle_of_two, set_up, tear_down)
+TOOL_TEST(cycle_of_two)
 {
-	struct world *w = *state;
-
 	add(w, "ok", "1");
 	add(w, "lying", "2");
-	w->config->fencing.devices[0].timeout_us = w->config->fencing.devices[1].timeout_us =
-		USEC_PER_SEC;
-	run(w, FENCE_VERB_CYCLE);
-	assert_false(w->end.end.ok);
-	assert_null(strstr(read_file(w, "log"), " on\n"));
+	set_timeouts(w, 1000);
+	fails(w, FENCE_VERB_CYCLE, "");
+	assert_lacks(scratch_read("log"), " on\n");
 }
 
 /* ---- of the whole configuration ---- */
@@ -654,27 +489,20 @@ TEST(cycle_of_two, set_up, tear_down)
 /* The last problem of it, or "". */
 static const char *inspect(const struct world *w)
 {
-	static struct config_report report;
-	static char last[512];
+	struct config_report report = {0};
+	const struct config_problem *last;
 
-	memset(&report, 0, sizeof report);
-	last[0] = '\0';
-	fence_inspect(w->config, &report);
-	if (report.n > 0) {
-		const struct config_problem *p = &report.problem[report.n - 1];
-
-		(void)snprintf(last, sizeof last, "%u%s: %s", p->line, p->warning ? "" : " refused",
-			       p->text);
-	}
-	return last;
+	fence_inspect(&w->config, &report);
+	if (report.n == 0)
+		return "";
+	last = &report.problem[report.n - 1];
+	return text_of("%u%s: %s", last->line, last->warning ? "" : " refused", last->text);
 }
 
-TEST(configuration, set_up, tear_down)
+TOOL_TEST(configuration)
 {
-	struct world *w = *state;
-
 	add(w, "ok", "1");
-	w->config->fencing.devices[0].line = 7;
+	w->config.fencing.devices[0].line = 7;
 	assert_string_equal(inspect(w), "");
 	w->parameters[0][0] = (char[]){"colour=red"};
 	assert_string_equal(inspect(w),
@@ -683,89 +511,64 @@ TEST(configuration, set_up, tear_down)
 
 /* One that takes its parameters from standard input only, and would else reboot a node; and whose
  * interpreter has something to say after the end. */
-TEST(asked_both_ways, set_up, tear_down)
+TOOL_TEST(asked_both_ways)
 {
 	static const char script[] =
 		"#!/bin/sh\ncd \"${0%/*}\" || exit 1\naction=reboot\n"
 		"while read -r l; do case $l in action=*) action=${l#*=};; esac; done\n"
 		"echo \"$action $PYTHONWARNINGS\" >>log\n[ $action = metadata ] || exit 0\n"
 		"echo warned before >&2; cat metadata; echo warned after >&2\n";
-	struct fence_metadata *meta = calloc(1, sizeof *meta);
+	static struct fence_metadata meta;
 	char why[FENCE_METADATA_WHY] = "";
-	struct world *w = *state;
 
-	assert_non_null(meta);
-	write_file(w, "fence_player", script, 0700);
-	assert_int_equal(fence_metadata_read(w->agent, meta, why), 0);
+	scratch_write("fence_player", script, 0700);
+	assert_int_equal(fence_metadata_read(w->agent, &meta, why), 0);
 	assert_string_equal(why, "");
-	assert_string_equal(read_file(w, "log"), "metadata ignore\n");
-	free(meta);
+	assert_calls("metadata ignore\n");
 }
 
 /* As fence_scsi and fence_brocade: off, and read off, but the node runs on. */
-TEST(cuts_no_power, set_up, tear_down)
+TOOL_TEST(cuts_no_power)
 {
 	static const char why[] = "cuts off storage or network, not power";
-	struct world *w = *state;
 
 	add(w, "ok", "1");
-	metadata(w, "<action name=\"on\" on_target=\"1\" automatic=\"1\"/>");
-	run(w, FENCE_VERB_OFF);
-	assert_string_equal(read_file(w, "log"), "ok 1 off\nok 1 status\n");
-	assert_false(w->end.confirmed || w->end.end.ok);
+	metadata(NODE_GIVES_BACK);
+	fails(w, FENCE_VERB_OFF, why);
+	assert_calls("ok 1 off\nok 1 status\n");
 	assert_int_equal(w->end.end.power, FENCE_READ_UNKNOWN);
-	assert_says(w, why);
-	run(w, FENCE_VERB_TEST);
-	assert_false(w->end.end.ok);
-	assert_says(w, why);
-	run(w, FENCE_VERB_CHECK); /* which tells it before a node dies */
-	assert_false(w->end.end.ok);
-	assert_says(w, why);
-	assert_non_null(strstr(inspect(w), "0 refused: device \"d1\": the fence agent cuts off"));
+	fails(w, FENCE_VERB_TEST, why);
+	fails(w, FENCE_VERB_CHECK, why); /* which tells it before a node dies */
+	assert_has(inspect(w), "0 refused: device \"d1\": the fence agent cuts off");
 	/* nor is its word taken if nobody can tell what it does */
-	write_file(w, "metadata", "<resource-agent><nonsense>", 0600);
-	run(w, FENCE_VERB_OFF);
-	assert_false(w->end.confirmed || w->end.end.ok);
-	assert_says(w, "is not XML");
-	run(w, FENCE_VERB_CHECK);
-	assert_false(w->end.end.ok);
-	assert_says(w, "is not XML");
-	assert_non_null(strstr(inspect(w), "0 refused: device \"d1\": cannot read the metadata"));
+	scratch_write("metadata", "<resource-agent><nonsense>", 0600);
+	fails(w, FENCE_VERB_OFF, "is not XML");
+	fails(w, FENCE_VERB_CHECK, "is not XML");
+	assert_has(inspect(w), "0 refused: device \"d1\": cannot read the metadata");
 	/* one that is not on this machine may be on others */
 	(void)unlink(w->agent);
 	assert_string_equal(inspect(w), "");
 }
 
 /* X13, X14: said to be so; its own node alone gives it back. */
-TEST(cuts_storage, set_up, tear_down)
+TOOL_TEST(cuts_storage)
 {
-	struct world *w = *state;
-	pid_t pid;
-	int fd;
-
 	add(w, "ok", "1");
-	w->config->fencing.devices[0].cuts = FENCE_CUTS_STORAGE;
-	run(w, FENCE_VERB_OFF);
-	assert_false(w->end.confirmed);
-	assert_says(w, "does not say that it cuts off storage");
-	metadata(w, "<action name=\"on\" on_target=\"1\" automatic=\"1\"/>");
-	run(w, FENCE_VERB_OFF);
-	assert_true(w->end.confirmed);
-	assert_says(w, "the node itself runs on");
+	w->config.fencing.devices[0].cuts = FENCE_CUTS_STORAGE;
+	fails(w, FENCE_VERB_OFF, "does not say that it cuts off storage");
+	metadata(NODE_GIVES_BACK);
+	confirms(w);
+	assert_has(w->output, "the node itself runs on");
 	assert_string_equal(inspect(w), "");
-	(void)unlink(in(w, "log"));
-	run(w, FENCE_VERB_ON);
-	assert_true(w->end.end.ok);
-	assert_string_equal(read_file(w, "log"), "");
-	pid = launch(w, FENCE_VERB_ON, 1, &fd);
-	collect(w, pid, fd);
-	assert_true(w->end.end.ok);
-	assert_string_equal(read_file(w, "log"), "ok 1 on\n");
+	assert_true(run(w, FENCE_VERB_ON));
+	assert_calls("");
+	w->self = 1;
+	assert_true(run(w, FENCE_VERB_ON));
+	assert_calls("ok 1 on\n");
 }
 
-TEST(words, set_up, tear_down)
+TOOL_TEST(words)
 {
-	struct world *w = *state;
 	uint64_t off_us;
 
 	for (int i = 0; i < FENCE_VERB_COUNT_; i++)
@@ -774,8 +577,8 @@ TEST(words, set_up, tear_down)
 	assert_int_equal(fence_verb_from_string("explode"), -EINVAL);
 	assert_string_equal(fence_power_word_to_string(FENCE_READ_OFF), "off");
 	add(w, "ok", "1");
-	off_us = fence_verb_limit_us(w->config, 1, 0, FENCE_VERB_OFF);
-	assert_true(off_us > 0 && fence_verb_limit_us(w->config, 1, 0, FENCE_VERB_TEST) > off_us);
+	off_us = fence_verb_limit_us(&w->config, 1, 0, FENCE_VERB_OFF);
+	assert_true(off_us > 0 && fence_verb_limit_us(&w->config, 1, 0, FENCE_VERB_TEST) > off_us);
 }
 
 TEST(arguments)
@@ -849,8 +652,8 @@ TEST(lines)
 				   "\"took_us\":7,\"text\":\"t\"}";
 	struct fence_line line;
 
-	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-		assert_int_equal(fence_line_parse(bad[i], strlen(bad[i]), &line), -EBADMSG);
+	EACH (text, bad)
+		assert_int_equal(fence_line_parse(*text, strlen(*text), &line), -EBADMSG);
 	assert_int_equal(fence_line_parse(step, strlen(step), &line), 0);
 	assert_false(line.is_end);
 	assert_true(line.step.ok);
