@@ -4,19 +4,11 @@
 
 /*
  * A small cluster on loopback addresses for the tests of the LAN path: node 0 has a real hb_lan,
- * its peers are bare sockets that send what the test makes. Include it after cmocka.
+ * its peers are bare sockets that send what the test makes.
  */
 
 #include "tests/unit/hb_vector.h"
-#include "util/clock.h"
-
-#include <arpa/inet.h>
-#include <errno.h>
-#include <netinet/in.h>
-#include <poll.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/socket.h>
+#include "tests/unit/support.h"
 
 #define NET_NODES    3
 #define NET_LINKS    2
@@ -29,18 +21,15 @@
 static const struct hb_limits NET_LIMITS = {
 	.cluster_id = 77, .n_nodes = NET_NODES, .n_groups = 4, .n_resources = 8};
 
-/* 127.x.y.z, with x and y from our pid: several runs share a machine. */
-static inline struct sockaddr_storage net_address(unsigned int node, unsigned int link)
+/* 127.x.y.z, with x and y from our pid: several runs share a machine. Valid until the next call. */
+static inline const char *net_ip(unsigned int node, unsigned int link)
 {
-	uint32_t pid = (uint32_t)getpid();
-	struct sockaddr_storage storage = {};
-	struct sockaddr_in *in = (struct sockaddr_in *)&storage;
+	static char text[INET_ADDRSTRLEN];
+	unsigned int pid = (unsigned int)getpid();
 
-	in->sin_family = AF_INET;
-	in->sin_port = htons(NET_PORT);
-	in->sin_addr.s_addr = htonl(127U << 24 | (1 + pid % 250) << 16 |
-				    (1 + pid / 250 % 250) << 8 | (1 + link * 100 + node));
-	return storage;
+	(void)snprintf(text, sizeof text, "127.%hhu.%hhu.%hhu", 1 + pid % 250, 1 + pid / 250 % 250,
+		       1 + link * 100 + node);
+	return text;
 }
 
 static inline struct hb_lan_config net_config(uint8_t self)
@@ -55,7 +44,7 @@ static inline struct hb_lan_config net_config(uint8_t self)
 
 	for (unsigned int n = 0; n < NET_NODES; n++)
 		for (unsigned int k = 0; k < NET_LINKS; k++)
-			c.address[n][k] = net_address(n, k);
+			c.address[n][k] = endpoint(net_ip(n, k), NET_PORT);
 	return c;
 }
 
@@ -66,16 +55,6 @@ struct net {
 	struct vector v; /* of the peers; a test changes what it likes */
 	struct vector_rows rows;
 };
-
-static inline int net_socket(unsigned int node, unsigned int link)
-{
-	struct sockaddr_storage a = net_address(node, link);
-	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-
-	assert_true(fd >= 0);
-	assert_int_equal(bind(fd, (struct sockaddr *)&a, sizeof(struct sockaddr_in)), 0);
-	return fd;
-}
 
 /* A vector of `node` that echoes the incarnation of node 0. */
 static inline void net_vector(struct net *net, uint8_t node, uint64_t sequence)
@@ -88,24 +67,28 @@ static inline void net_vector(struct net *net, uint8_t node, uint64_t sequence)
 	net->v.head.peer[node].paths = 0; /* it offers no lull */
 }
 
+static inline struct hb_lan *net_lan(const struct hb_lan_config *config)
+{
+	char error[HB_ERROR_SIZE] = "";
+	struct hb_lan *lan = NULL;
+
+	if (hb_lan_new(config, &lan, error) < 0)
+		fail_msg("%s", error);
+	return lan;
+}
+
 static inline int net_setup_config(void **state, const struct hb_lan_config *config)
 {
 	static struct net net;
 	struct rng rng = {9};
-	struct vector own = {};
-	char error[HB_ERROR_SIZE] = "";
+	struct vector own = {
+		.head = {.incarnation = NET_INC, .n_peers = NET_NODES, .mode = NODE_MODE_ONLINE}};
 
-	net = (struct net){.keys = config->keys};
-	if (hb_lan_new(config, &net.lan, error) < 0) {
-		print_message("%s\n", error);
-		return -1;
-	}
+	net = (struct net){.keys = config->keys, .lan = net_lan(config)};
 	for (unsigned int n = 1; n < NET_NODES; n++)
 		for (unsigned int k = 0; k < NET_LINKS; k++)
-			net.fd[n][k] = net_socket(n, k);
+			net.fd[n][k] = socket_at(SOCK_DGRAM, net_ip(n, k), NET_PORT);
 	/* its first sending makes our incarnation known */
-	own.head = (struct vector_head){
-		.node = 0, .incarnation = NET_INC, .n_peers = NET_NODES, .mode = NODE_MODE_ONLINE};
 	hb_lan_send(net.lan, &own, ~(node_mask)0, true, clock_boot());
 	rng_vector(&rng, &config->limits, false, &net.rows, &net.v);
 	net.v.head.n_answers = 0;
@@ -136,11 +119,7 @@ static inline int net_teardown(void **state)
 static inline void net_put(struct net *net, unsigned int node, unsigned int link, const void *data,
 			   size_t n)
 {
-	struct sockaddr_storage to = net_address(0, link);
-
-	assert_int_equal(sendto(net->fd[node][link], data, n, 0, (struct sockaddr *)&to,
-				sizeof(struct sockaddr_in)),
-			 (ssize_t)n);
+	assert_true(sent_to(net->fd[node][link], net_ip(0, link), NET_PORT, data, n));
 }
 
 struct datagram {
@@ -163,19 +142,36 @@ static inline unsigned int net_encode(struct net *net, const struct hb_limits *l
 	return n;
 }
 
-/* Sends vector `sequence` of `node` by the links of `links`. */
-static inline void net_beat(struct net *net, uint8_t node, uint64_t sequence, unsigned int links)
+/* net->v, which is of one part. */
+static inline struct datagram net_datagram(struct net *net)
 {
-	struct datagram part;
+	struct datagram d;
 
-	net_vector(net, node, sequence);
-	assert_int_equal(net_encode(net, &NET_LIMITS, &part), 1);
-	for (unsigned int k = 0; k < NET_LINKS; k++)
-		if (links & 1U << k)
-			net_put(net, node, k, part.data, part.n);
+	assert_int_equal(net_encode(net, &NET_LIMITS, &d), 1);
+	return d;
 }
 
-/* What one round of hb_lan_receive() handed out. */
+/* By the links of the mask `links`. */
+static inline void net_send(struct net *net, uint8_t node, unsigned int links, struct datagram d)
+{
+	for (unsigned int k = 0; k < NET_LINKS; k++)
+		if (links & 1U << k)
+			net_put(net, node, k, d.data, d.n);
+}
+
+/* Sends vector `sequence` of `node`, and returns it. */
+static inline struct datagram net_beat(struct net *net, uint8_t node, uint64_t sequence,
+				       unsigned int links)
+{
+	struct datagram d;
+
+	net_vector(net, node, sequence);
+	d = net_datagram(net);
+	net_send(net, node, links, d);
+	return d;
+}
+
+/* What hb_lan_receive() has handed out. */
 struct heard {
 	unsigned int fresh[NET_NODES], repeated[NET_NODES], blobs;
 	unsigned int answers[NET_NODES][NET_LINKS];
@@ -184,10 +180,11 @@ struct heard {
 	uint8_t links[NET_NODES];
 };
 
-static inline struct heard net_receive_at(struct hb_lan *lan, ha_time now)
+/* Adds what one round of hb_lan_receive() hands out. */
+static inline void net_hear(struct hb_lan *lan, ha_time now, struct heard *h)
 {
 	static struct hb_lan_message m;
-	struct heard h = {};
+	uint64_t newest[NET_NODES] = {};
 	int r;
 
 	while ((r = hb_lan_receive(lan, now, &m)) == 1) {
@@ -195,24 +192,21 @@ static inline struct heard net_receive_at(struct hb_lan *lan, ha_time now)
 
 		assert_true(from < NET_NODES);
 		if (m.decoded.type == HB_MESSAGE_BLOB) {
-			h.blobs++;
-			continue;
-		}
-		if (m.decoded.type == HB_MESSAGE_ANSWER) {
+			h->blobs++;
+		} else if (m.decoded.type == HB_MESSAGE_ANSWER) {
 			assert_int_equal(m.decoded.answer.from, from);
 			assert_false(m.repeated);
-			h.answers[from][m.link]++;
-			h.answer = m.decoded.answer;
-			continue;
+			h->answers[from][m.link]++;
+			h->answer = m.decoded.answer;
+		} else {
+			assert_int_equal(m.decoded.vector.head.node, from);
+			assert_true(m.decoded.sequence >= newest[from]);
+			h->sequence[from] = newest[from] = m.decoded.sequence;
+			h->links[from] |= (uint8_t)(1U << m.link);
+			(m.repeated ? h->repeated : h->fresh)[from]++;
 		}
-		assert_int_equal(m.decoded.vector.head.node, from);
-		assert_true(m.decoded.sequence >= h.sequence[from]);
-		h.sequence[from] = m.decoded.sequence;
-		h.links[from] |= (uint8_t)(1U << m.link);
-		*(m.repeated ? &h.repeated[from] : &h.fresh[from]) += 1;
 	}
 	assert_int_equal(r, 0);
-	return h;
 }
 
 /* Waits until datagrams are there. Loopback delivers at once, or nearly so. */
@@ -230,29 +224,27 @@ static inline bool net_readable(struct hb_lan *lan)
 	return poll(p, hb_lan_poll(lan, p), 0) > 0;
 }
 
-static inline void net_add(struct heard *sum, const struct heard *h)
+/* One round, once datagrams are there; `at`: its time, NULL: the present. */
+static inline struct heard net_receive(struct hb_lan *lan, const ha_time *at)
 {
-	for (unsigned int n = 0; n < NET_NODES; n++) {
-		sum->fresh[n] += h->fresh[n];
-		sum->repeated[n] += h->repeated[n];
-		sum->links[n] |= h->links[n];
-		if (h->sequence[n] > sum->sequence[n])
-			sum->sequence[n] = h->sequence[n];
-		for (unsigned int k = 0; k < NET_LINKS; k++) {
-			sum->answers[n][k] += h->answers[n][k];
-			if (h->answers[n][k] > 0)
-				sum->answer = h->answer;
-		}
-	}
-	sum->blobs += h->blobs;
+	struct heard h = {};
+
+	net_wait(lan);
+	net_hear(lan, at ? *at : clock_boot(), &h);
+	return h;
+}
+
+static inline struct hb_link_stats lan_stats(struct hb_lan *lan, uint8_t peer, uint8_t link)
+{
+	struct hb_link_stats s;
+
+	hb_lan_link_stats(lan, peer, link, &s);
+	return s;
 }
 
 static inline struct hb_link_stats net_stats(struct net *net, uint8_t peer, uint8_t link)
 {
-	struct hb_link_stats s;
-
-	hb_lan_link_stats(net->lan, peer, link, &s);
-	return s;
+	return lan_stats(net->lan, peer, link);
 }
 
 /*
@@ -265,24 +257,16 @@ static inline struct heard net_receive_all(struct net *net)
 	uint64_t before[NET_LINKS];
 	struct vector v = net->v;
 	struct heard sum = {};
-	ha_time start = clock_boot();
-	unsigned int marks = 0;
 
 	for (uint8_t k = 0; k < NET_LINKS; k++) {
 		before[k] = net_stats(net, 2, k).received;
 		net_beat(net, 2, ++mark, 1U << k);
 	}
 	net->v = v;
-	while (marks < NET_LINKS) {
-		struct heard h;
-
+	UNTIL (net_stats(net, 2, 0).received > before[0] &&
+	       net_stats(net, 2, 1).received > before[1]) {
 		net_wait(net->lan);
-		h = net_receive_at(net->lan, clock_boot());
-		net_add(&sum, &h);
-		marks = 0;
-		for (uint8_t k = 0; k < NET_LINKS; k++)
-			marks += net_stats(net, 2, k).received > before[k];
-		assert_true(ha_time_since(clock_boot(), start) < NET_WAIT_US);
+		net_hear(net->lan, clock_boot(), &sum);
 	}
 	return sum;
 }

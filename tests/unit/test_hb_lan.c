@@ -3,255 +3,204 @@
 
 #include "tests/unit/hb_net.h"
 #include "tests/unit/hb_probe.h"
-#include "tests/unit/test.h"
 
-TEST(one_beat, net_setup, net_teardown)
+#define LAN_TEST(what) TEST_WITH(what, struct net *net, net_setup, net_teardown)
+
+#define assert_refused(why, n) assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_##why), n)
+
+/* Of all that was sent, so many vectors of node 1 are news. */
+#define assert_fresh(n) assert_int_equal(net_receive_all(net).fresh[1], n)
+
+/* Nothing of what node 1 has sent is handed out, not even as a sign of life. */
+static void assert_unheard(struct net *net)
 {
-	struct net *net = *state;
-	struct hb_link_stats s;
-	struct heard h;
+	struct heard h = net_receive_all(net);
+
+	assert_int_equal(h.fresh[1] + h.repeated[1], 0);
+}
+
+/* Of node 1, by the mask of `links`, up to `sequence`. */
+static void assert_heard(struct heard h, unsigned int fresh, unsigned int repeated, uint8_t links,
+			 uint64_t sequence)
+{
+	assert_int_equal(h.fresh[1], fresh);
+	assert_int_equal(h.repeated[1], repeated);
+	assert_int_equal(h.links[1], links);
+	assert_int_equal(h.sequence[1], sequence);
+}
+
+LAN_TEST(one_beat)
+{
+	struct heard none = {};
 
 	assert_false(net_readable(net->lan));
-	h = net_receive_at(net->lan, clock_boot());
-	assert_int_equal(h.fresh[1], 0);
+	net_hear(net->lan, clock_boot(), &none);
+	assert_heard(none, 0, 0, 0, 0);
 	net_beat(net, 1, 1, 1);
-	net_wait(net->lan);
-	h = net_receive_at(net->lan, clock_boot());
-	assert_int_equal(h.fresh[1], 1);
-	assert_int_equal(h.repeated[1], 0);
-	assert_int_equal(h.sequence[1], 1);
-	assert_int_equal(h.links[1], 1);
+	assert_heard(net_receive(net->lan, NULL), 1, 0, 1, 1);
 	assert_false(net_readable(net->lan));
-	s = net_stats(net, 1, 0);
-	assert_int_equal(s.received, 1);
-	assert_true(s.last_heard.us > 0);
-	assert_true(s.open);
+	assert_int_equal(net_stats(net, 1, 0).received, 1);
+	assert_true(net_stats(net, 1, 0).last_heard.us > 0 && net_stats(net, 1, 0).open);
 	assert_int_equal(net_stats(net, 1, 1).received, 0);
 }
 
 /* Every path must show its life, but each vector is news only once. */
-TEST(two_links, net_setup, net_teardown)
+LAN_TEST(two_links)
 {
-	struct net *net = *state;
-	struct heard h;
-
 	for (uint64_t sequence = 1; sequence <= 50; sequence++) {
 		net_beat(net, 1, sequence, 1);
-		h = net_receive_all(net);
-		assert_int_equal(h.fresh[1], 1);
-		assert_int_equal(h.links[1], 1);
+		assert_heard(net_receive_all(net), 1, 0, 1, sequence);
 		net_beat(net, 1, sequence, 2);
-		h = net_receive_all(net);
-		assert_int_equal(h.fresh[1], 0);
-		assert_int_equal(h.repeated[1], 1);
-		assert_int_equal(h.links[1], 2);
-		assert_int_equal(h.sequence[1], sequence);
+		assert_heard(net_receive_all(net), 0, 1, 2, sequence);
 	}
 	assert_int_equal(net_stats(net, 1, 0).duplicate, 0);
 	assert_int_equal(net_stats(net, 1, 1).duplicate, 50);
 	assert_int_equal(net_stats(net, 1, 1).received, 50);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_REPLAY), 0);
+	assert_refused(REPLAY, 0);
 }
 
 /* A slower link lags some beats: it is alive, and what it brings late is never handed out. */
-TEST(lagging_link, net_setup, net_teardown)
+LAN_TEST(lagging_link)
 {
-	struct net *net = *state;
-	struct heard h;
-
 	net_beat(net, 1, 100, 1);
 	net_beat(net, 1, 103, 1);
-	(void)net_receive_all(net);
+	net_receive_all(net);
 	net_beat(net, 1, 100, 2);
-	h = net_receive_all(net);
-	assert_int_equal(h.repeated[1], 1);
-	assert_int_equal(h.links[1], 2);
-	assert_int_equal(h.sequence[1], 103);
+	assert_heard(net_receive_all(net), 0, 1, 2, 103);
 	net_beat(net, 1, 500, 1); /* the stamps are 1 ms apart, the timeout is 200 ms */
-	(void)net_receive_all(net);
+	net_receive_all(net);
 	net_beat(net, 1, 103, 2);
-	h = net_receive_all(net);
-	assert_int_equal(h.repeated[1], 0);
+	assert_unheard(net);
 }
 
-TEST(replay, net_setup, net_teardown)
+LAN_TEST(replay)
 {
-	struct net *net = *state;
-	struct datagram old;
-	struct heard h;
+	struct datagram old = net_beat(net, 1, 10, 3);
+	struct datagram newest = net_beat(net, 1, 11, 3);
 
-	net_vector(net, 1, 10);
-	(void)net_encode(net, &NET_LIMITS, &old);
-	net_beat(net, 1, 10, 3);
-	net_beat(net, 1, 11, 3);
-	h = net_receive_all(net);
-	assert_int_equal(h.sequence[1], 11);
-	for (unsigned int i = 0; i < 20; i++)
-		net_put(net, 1, i % 2, old.data, old.n);
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1] + h.repeated[1], 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_REPLAY), 20);
+	assert_int_equal(net_receive_all(net).sequence[1], 11);
+	for (unsigned int i = 0; i < 10; i++)
+		net_send(net, 1, 3, old);
+	assert_unheard(net);
+	assert_refused(REPLAY, 20);
 	/* the newest one again and again shows no life either */
-	net_vector(net, 1, 11);
-	(void)net_encode(net, &NET_LIMITS, &old);
-	for (unsigned int i = 0; i < 20; i++)
-		net_put(net, 1, i % 2, old.data, old.n);
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1] + h.repeated[1], 0);
+	for (unsigned int i = 0; i < 10; i++)
+		net_send(net, 1, 3, newest);
+	assert_unheard(net);
 	assert_int_equal(net_stats(net, 1, 0).duplicate + net_stats(net, 1, 1).duplicate, 22);
 	/* a restarted peer, and then its former life */
 	net_vector(net, 1, 1);
 	net->v.head.incarnation++;
-	(void)net_encode(net, &NET_LIMITS, &old);
-	net_put(net, 1, 0, old.data, old.n);
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1], 1);
+	net_send(net, 1, 1, net_datagram(net));
+	assert_fresh(1);
 	net_beat(net, 1, 12, 3);
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1] + h.repeated[1], 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_REPLAY), 22);
+	assert_unheard(net);
+	assert_refused(REPLAY, 22);
 }
 
 /* The largest vector: all of its parts come through, once, by whichever link is first. */
-TEST(parts)
+TEST(parts, NULL, net_teardown)
 {
 	struct hb_lan_config config = net_config(0);
 	static struct datagram parts[HB_PARTS_MAX];
-	struct net *net;
 	struct rng rng = {4};
+	struct heard h = {};
+	struct net *net;
 	unsigned int n;
-	struct heard h;
 
 	config.limits.n_groups = GROUPS_MAX;
 	config.limits.n_resources = RESOURCES_MAX;
-	assert_int_equal(net_setup_config(state, &config), 0);
+	net_setup_config(state, &config);
 	net = *state;
 	rng_vector(&rng, &config.limits, true, &net->rows, &net->v);
 	net_vector(net, 1, 5);
 	n = net_encode(net, &config.limits, parts);
 	assert_true(n > 3);
 	for (unsigned int i = 0; i < n; i++) {
-		net_put(net, 1, i % 2, parts[i].data, parts[i].n);
-		net_put(net, 1, (i + 1) % 2, parts[n - 1 - i].data, parts[n - 1 - i].n);
+		net_send(net, 1, 1U << i % 2, parts[i]);
+		net_send(net, 1, 2U >> i % 2, parts[n - 1 - i]);
 	}
-	net_wait(net->lan);
-	h = net_receive_at(net->lan, clock_boot());
-	for (int i = 0; i < 100 && h.fresh[1] < n; i++) {
-		struct heard more;
-
-		net_wait(net->lan);
-		more = net_receive_at(net->lan, clock_boot());
-		net_add(&h, &more);
-	}
+	UNTIL (h.fresh[1] >= n)
+		net_hear(net->lan, clock_boot(), &h);
 	assert_int_equal(h.fresh[1], n);
 	/* then one part a beat, in turn */
 	for (unsigned int i = 0; i < n; i++) {
-		struct hb_cursor cursor = {};
-		struct datagram d;
-
 		net_vector(net, 1, 6 + i);
-		for (unsigned int k = 0; k <= i; k++)
-			d.n = hb_wire_encode_vector(&net->v, &config.limits, &net->keys, &cursor,
-						    d.data);
-		net_put(net, 1, 0, d.data, d.n);
-		net_wait(net->lan);
-		h = net_receive_at(net->lan, clock_boot());
+		net_encode(net, &config.limits, parts);
+		net_send(net, 1, 1, parts[i]);
+		h = net_receive(net->lan, NULL);
 		assert_int_equal(h.fresh[1], 1);
 		assert_int_equal(h.sequence[1], 6 + i);
 	}
-	assert_int_equal(net_teardown(state), 0);
 }
 
 /* After a stall the backlog of both links is one vector, and the sign of life of both. */
-TEST(backlog, net_setup, net_teardown)
+LAN_TEST(backlog)
 {
-	struct net *net = *state;
-	struct heard h;
-
 	for (uint64_t sequence = 1; sequence <= 400; sequence++)
 		net_beat(net, 1, sequence, 3);
-	net_wait(net->lan);
-	h = net_receive_at(net->lan, clock_boot());
-	assert_int_equal(h.fresh[1], 1);
-	assert_int_equal(h.repeated[1], 1);
-	assert_int_equal(h.links[1], 3);
-	assert_int_equal(h.sequence[1], 400);
-	assert_int_equal(net_stats(net, 1, 0).lost, 0);
-	assert_int_equal(net_stats(net, 1, 1).lost, 0);
+	assert_heard(net_receive(net->lan, NULL), 1, 1, 3, 400);
+	assert_int_equal(net_stats(net, 1, 0).lost + net_stats(net, 1, 1).lost, 0);
 	assert_int_equal(net_stats(net, 1, 0).received, 400);
 	assert_int_equal(net_stats(net, 1, 0).late, 0);
 }
 
-/* What waited for longer than the timeout is no news, but it is not new later on either. */
-TEST(stale, net_setup, net_teardown)
+static void outwait_timeout(void)
 {
-	struct net *net = *state;
-	struct datagram d;
-	struct heard h;
-	ha_time start;
+	ha_time start = clock_boot();
 
-	net_vector(net, 1, 1);
-	(void)net_encode(net, &NET_LIMITS, &d);
-	net_beat(net, 1, 1, 3);
+	WAIT_FOR(us_since(start) > NET_TIMEOUT + 1000);
+}
+
+/* What waited for longer than the timeout is no news, but it is not new later on either. */
+LAN_TEST(stale)
+{
+	struct datagram first = net_beat(net, 1, 1, 3);
+
 	net_beat(net, 1, 2, 3);
-	start = clock_boot();
-	while (ha_time_since(clock_boot(), start) <= NET_TIMEOUT + 1000)
-		(void)poll(NULL, 0, 10);
-	h = net_receive_at(net->lan, clock_boot());
-	assert_int_equal(h.fresh[1] + h.repeated[1], 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_STALE), 2);
-	net_put(net, 1, 0, d.data, d.n);
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1] + h.repeated[1], 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_REPLAY), 1);
+	outwait_timeout();
+	assert_heard(net_receive(net->lan, NULL), 0, 0, 0, 0);
+	assert_refused(STALE, 2);
+	net_send(net, 1, 1, first);
+	assert_unheard(net);
+	assert_refused(REPLAY, 1);
 	net_beat(net, 1, 3, 1);
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1], 1);
+	assert_fresh(1);
 	assert_int_equal(net_stats(net, 1, 0).lost, 0);
 }
 
 static void put_unverified(struct net *net, uint64_t incarnation, uint64_t sequence)
 {
-	struct datagram d;
-
 	net_vector(net, 1, sequence);
 	net->v.head.incarnation = incarnation;
 	net->v.head.peer[0].incarnation = NET_INC - 1; /* it knows our former life only */
-	(void)net_encode(net, &NET_LIMITS, &d);
-	net_put(net, 1, 0, d.data, d.n);
+	net_send(net, 1, 1, net_datagram(net));
 }
 
 /* Recorded before our start: does not stand in the way of what the peer says now. */
-TEST(unverified, net_setup, net_teardown)
+LAN_TEST(unverified)
 {
-	struct net *net = *state;
-	struct heard h;
-
 	put_unverified(net, NET_PEER_INC - 2, 100);
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1], 1);
+	assert_fresh(1);
 	put_unverified(net, NET_PEER_INC + 5, 100); /* a peer whose state was lost meanwhile */
 	net_beat(net, 1, 1, 1);
-	h = net_receive_all(net);
-	assert_true(h.fresh[1] >= 1);
+	assert_true(net_receive_all(net).fresh[1] >= 1);
 	assert_int_equal(net_stats(net, 1, 0).received, 3);
 	assert_int_equal(net_stats(net, 1, 0).lost, 0);
 	net_beat(net, 1, 2, 1);
-	h = net_receive_all(net);
-	assert_true(h.fresh[1] >= 1);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_REPLAY), 0);
+	assert_true(net_receive_all(net).fresh[1] >= 1);
+	assert_refused(REPLAY, 0);
 	/* but what is older than what the peer verifiably said is refused */
 	put_unverified(net, NET_PEER_INC, 2);
 	put_unverified(net, NET_PEER_INC - 1, 9999);
-	(void)net_receive_all(net);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_REPLAY), 2);
+	net_receive_all(net);
+	assert_refused(REPLAY, 2);
 	assert_int_equal(net_stats(net, 1, 0).refusal, HB_REFUSED_REPLAY);
 }
 
 /* However many of them come, the core sees few; and the newest, which is the peer's own. */
-TEST(unverified_bound, net_setup, net_teardown)
+LAN_TEST(unverified_bound)
 {
-	struct net *net = *state;
 	ha_time start = clock_boot();
 	uint64_t taken_us;
 	unsigned int handed = 0;
@@ -269,66 +218,49 @@ TEST(unverified_bound, net_setup, net_teardown)
 			assert_true(h.sequence[1] >= 1000 && h.sequence[1] > sequence);
 		sequence = h.fresh[1] ? h.sequence[1] : sequence;
 	}
-	taken_us = ha_time_since(clock_boot(), start);
+	taken_us = us_since(start);
 	assert_true(handed >= 1);
 	assert_true(handed <= 1 + taken_us / (NET_TIMEOUT / 32));
 }
 
 /* Our own datagrams, or another node's, sent to us from a peer's address; strangers. */
-TEST(reflection, net_setup, net_teardown)
+LAN_TEST(reflection)
 {
-	struct net *net = *state;
+	int stranger = socket_at(SOCK_DGRAM, net_ip(50, 0), NET_PORT);
 	struct datagram d;
-	struct heard h;
-	int stranger;
 
 	for (unsigned int k = 0; k < NET_LINKS; k++) {
-		uint8_t own[HB_DATAGRAM_MAX];
-		ssize_t n = recv(net->fd[1][k], own, sizeof own, 0); /* of net_setup() */
+		ssize_t n = recv(net->fd[1][k], d.data, sizeof d.data, 0); /* of net_setup() */
 
 		assert_true(n > 0);
-		net_put(net, 1, k, own, (size_t)n);
+		net_put(net, 1, k, d.data, (size_t)n);
 	}
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1], 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_SENDER), 2);
+	assert_fresh(0);
+	assert_refused(SENDER, 2);
 	net_vector(net, 1, 1);
-	(void)net_encode(net, &NET_LIMITS, &d);
-	net_put(net, 2, 0, d.data, d.n); /* node 1's from node 2's address */
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1], 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_SENDER), 3);
-	stranger = net_socket(50, 0);
-	for (int i = 0; i < 2;
-	     i++) { /* one a second is looked at, to tell who has another address */
-		struct sockaddr_storage to = net_address(0, 0);
-
-		assert_int_equal(sendto(stranger, d.data, d.n, 0, (struct sockaddr *)&to,
-					sizeof(struct sockaddr_in)),
-				 (ssize_t)d.n);
-	}
+	d = net_datagram(net);
+	net_send(net, 2, 1, d); /* node 1's from node 2's address */
+	assert_fresh(0);
+	assert_refused(SENDER, 3);
+	for (int i = 0; i < 2; i++) /* one a second is looked at, to tell who has another address */
+		assert_true(sent_to(stranger, net_ip(0, 0), NET_PORT, d.data, d.n));
 	assert_int_equal(close(stranger), 0);
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1], 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_SENDER), 4);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_ADDRESS), 1);
+	assert_fresh(0);
+	assert_refused(SENDER, 4);
+	assert_refused(ADDRESS, 1);
 	assert_int_equal(net_stats(net, 1, 0).refusal, HB_REFUSED_ADDRESS);
-	/* it was good all the same */
-	net_put(net, 1, 0, d.data, d.n);
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1], 1);
+	net_send(net, 1, 1, d); /* it was good all the same */
+	assert_fresh(1);
 }
 
-TEST(refused, net_setup, net_teardown)
+LAN_TEST(refused)
 {
 	static const uint8_t large[2000] = {0x48, 0x46, 0x68, 0x62};
-	struct net *net = *state;
 	struct hb_limits other = NET_LIMITS;
 	struct datagram d;
-	struct heard h;
 
 	net_vector(net, 1, 1);
-	(void)net_encode(net, &NET_LIMITS, &d);
+	d = net_datagram(net);
 	net_put(net, 1, 0, large, sizeof large);
 	net_put(net, 1, 0, large, 0);
 	net_put(net, 1, 0, d.data, d.n - 1);
@@ -342,25 +274,22 @@ TEST(refused, net_setup, net_teardown)
 	d.data[4]++;
 	net_put(net, 1, 1, d.data, d.n);
 	net->keys = keys_of('3', 0);
-	(void)net_encode(net, &NET_LIMITS, &d);
-	net_put(net, 1, 1, d.data, d.n);
+	net_send(net, 1, 2, net_datagram(net));
 	net->keys = keys_of('1', 0);
 	other.cluster_id++;
 	(void)net_encode(net, &other, &d);
 	net_put(net, 1, 1, d.data, d.n);
 	net->v.head.mode = 77;
-	(void)net_encode(net, &NET_LIMITS, &d);
-	net_put(net, 1, 1, d.data, d.n);
+	net_send(net, 1, 2, net_datagram(net));
 	net->v.head.mode = NODE_MODE_ONLINE;
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1] + h.repeated[1], 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_SIZE), 4);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_HMAC), 1);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_MAGIC), 1);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_CLUSTER), 1);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_VERSION), 1);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_KEY), 1);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_FORMAT), 1);
+	assert_unheard(net);
+	assert_refused(SIZE, 4);
+	assert_refused(HMAC, 1);
+	assert_refused(MAGIC, 1);
+	assert_refused(CLUSTER, 1);
+	assert_refused(VERSION, 1);
+	assert_refused(KEY, 1);
+	assert_refused(FORMAT, 1);
 	assert_int_equal(net_stats(net, 1, 0).received, 0);
 	assert_int_equal(net_stats(net, 1, 1).received, 0);
 	/* the newest of them is remembered until something good comes after it */
@@ -369,19 +298,15 @@ TEST(refused, net_setup, net_teardown)
 	assert_true(net_stats(net, 1, 1).refused_at.us > 0);
 	assert_int_equal(net_stats(net, 2, 1).refusal, HB_OK);
 	net_beat(net, 1, 1, 3);
-	h = net_receive_all(net);
-	assert_int_equal(h.fresh[1], 1);
+	assert_fresh(1);
 	assert_true(
 		ha_time_before(net_stats(net, 1, 1).refused_at, net_stats(net, 1, 1).last_heard));
 }
 
 /* A copy of a state directory that is one start old: a second life has the number of the last one,
  * and is not taken for it when its sequence has grown enough. */
-TEST(second_life, net_setup, net_teardown)
+LAN_TEST(second_life)
 {
-	struct net *net = *state;
-	struct datagram d;
-
 	for (unsigned int later = 0; later < 2; later++) { /* on the same boot, or after another */
 		uint64_t incarnation = NET_PEER_INC + later;
 
@@ -392,123 +317,104 @@ TEST(second_life, net_setup, net_teardown)
 			net->v.head.incarnation = incarnation;
 			if (second)
 				net->v.head.stamp.us = later ? sequence : 1000000 + sequence;
-			(void)net_encode(net, &NET_LIMITS, &d);
-			net_put(net, 1, 0, d.data, d.n);
+			net_send(net, 1, 1, net_datagram(net));
 			assert_int_equal(net_receive_all(net).fresh[1], !second);
 		}
 		assert_int_equal(net_stats(net, 1, 0).refusal, HB_REFUSED_REPLAY);
 	}
 	net_vector(net, 1, 1);
 	net->v.head.incarnation = NET_PEER_INC + 2; /* it has learned it */
-	(void)net_encode(net, &NET_LIMITS, &d);
-	net_put(net, 1, 0, d.data, d.n);
+	net_send(net, 1, 1, net_datagram(net));
 	assert_int_equal(net_receive_all(net).fresh[1], 1);
 }
 
 /* It is heard, and does not know of us; or takes us for somebody else. */
-TEST(unheard, net_setup, net_teardown)
+LAN_TEST(unheard)
 {
-	struct net *net = *state;
-
 	net->v.head.safety_hash = 0; /* as ours */
 	put_unverified(net, NET_PEER_INC, 1);
-	(void)net_receive_all(net);
+	net_receive_all(net);
 	assert_true(net_stats(net, 1, 0).unheard_at.us > 0);
 	assert_int_equal(net_stats(net, 1, 0).refusal, HB_OK);
 	net->v.head.safety_hash = 1;
 	put_unverified(net, NET_PEER_INC, 2);
-	(void)net_receive_all(net);
+	net_receive_all(net);
 	assert_int_equal(net_stats(net, 1, 0).refusal, HB_REFUSED_SENDER);
 }
 
 /* One call looks at a bounded number, and the peer on the other link gets its share. */
-TEST(flood, net_setup, net_teardown)
+LAN_TEST(flood)
 {
-	struct net *net = *state;
 	unsigned int sent = 1500;
-	struct heard h;
 
 	for (unsigned int i = 0; i < sent; i++)
 		net_put(net, 1, 0, "flood", 5);
 	net_beat(net, 1, 1, 2);
-	net_wait(net->lan);
-	h = net_receive_at(net->lan, clock_boot());
-	assert_int_equal(h.fresh[1], 1);
+	assert_int_equal(net_receive(net->lan, NULL).fresh[1], 1);
 	assert_true(hb_lan_refused(net->lan, HB_REFUSED_SIZE) <= 1024);
 	assert_true(net_readable(net->lan));
-	(void)net_receive_all(net);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_SIZE), sent);
+	net_receive_all(net);
+	assert_refused(SIZE, sent);
 }
 
-TEST(lost_and_late, net_setup, net_teardown)
+static void beat_at(struct net *net, uint64_t sequence, ha_time now)
 {
-	struct net *net = *state;
+	net_beat(net, 1, sequence, 1);
+	assert_int_equal(net_receive(net->lan, &now).fresh[1], 1);
+}
+
+LAN_TEST(lost_and_late)
+{
 	ha_time now = {USEC_PER_SEC * 1000};
 	static const uint64_t gaps_us[] = {0, 50000, 90000, 150000, 40000};
 
-	for (unsigned int i = 0; i < sizeof gaps_us / sizeof *gaps_us; i++) {
+	for (unsigned int i = 0; i < COUNT(gaps_us); i++) {
 		now = ha_time_add(now, gaps_us[i]); /* late: over 100 ms, half of the timeout */
-		net_beat(net, 1, 1 + i * 3, 1);
-		net_wait(net->lan);
-		assert_int_equal(net_receive_at(net->lan, now).fresh[1], 1);
+		beat_at(net, 1 + i * 3, now);
 	}
 	assert_in_range(net_stats(net, 1, 0).gap_us_max, 149000, 151000);
 	now = ha_time_add(now, 500000); /* a loss, after which both are counted anew */
-	net_beat(net, 1, 16, 1);
-	net_wait(net->lan);
-	assert_int_equal(net_receive_at(net->lan, now).fresh[1], 1);
+	beat_at(net, 16, now);
 	assert_int_equal(net_stats(net, 1, 0).late, 2);
 	assert_int_equal(net_stats(net, 1, 0).gap_us_max, 0);
 	for (unsigned int i = 17; i < 37; i++) {
-		net_beat(net, 1, i, 1);
-		net_wait(net->lan);
-		assert_int_equal(net_receive_at(net->lan, now).fresh[1], 1);
+		beat_at(net, i, now);
 	}
 	assert_int_equal(net_stats(net, 1, 0).lost, 10);
 	assert_int_equal(net_stats(net, 1, 0).received, 26);
 }
 
 /* Rule K20: after the offer of a lull no vector is late. */
-TEST(lull_is_not_late, net_setup, net_teardown)
+LAN_TEST(lull_is_not_late)
 {
-	struct net *net = *state;
-	ha_time now = {USEC_PER_SEC * 1000};
-	struct datagram part;
-
 	for (unsigned int i = 1; i <= 4; i++) {
+		ha_time now = {USEC_PER_SEC * 1000 + i * 250000};
+
 		net_vector(net, 1, i);
 		net->v.head.peer[1].paths = i < 3;
-		assert_int_equal(net_encode(net, &NET_LIMITS, &part), 1);
-		net_put(net, 1, 0, part.data, part.n);
-		net_wait(net->lan);
-		now = ha_time_add(now, 250000);
-		assert_int_equal(net_receive_at(net->lan, now).fresh[1], 1);
+		net_send(net, 1, 1, net_datagram(net));
+		assert_int_equal(net_receive(net->lan, &now).fresh[1], 1);
 		assert_int_equal(net_stats(net, 1, 0).late, i == 4);
 	}
 }
 
 /* Another configuration: what is late by it. */
-TEST(reconfigured, net_setup, net_teardown)
+LAN_TEST(reconfigured)
 {
-	struct net *net = *state;
 	struct hb_limits limits = NET_LIMITS;
 	ha_time now = {USEC_PER_SEC * 1000};
 
 	hb_lan_set_timing(net->lan, 2 * NET_TIMEOUT, 50);
 	for (unsigned int i = 1; i < 4; i++) {
 		now = ha_time_add(now, i == 3 ? 250000 : 150000); /* late: over 200 ms now */
-		net_beat(net, 1, i, 1);
-		net_wait(net->lan);
-		assert_int_equal(net_receive_at(net->lan, now).fresh[1], 1);
+		beat_at(net, i, now);
 	}
 	assert_int_equal(net_stats(net, 1, 0).late, 1);
 	/* a peer with other objects is heard all the same */
 	limits.objects_hash = net->v.head.objects_hash + 1;
 	limits.n_groups++;
 	hb_lan_set_objects(net->lan, &limits);
-	net_beat(net, 1, 4, 1);
-	net_wait(net->lan);
-	assert_int_equal(net_receive_at(net->lan, now).fresh[1], 1);
+	beat_at(net, 4, now);
 }
 
 static void put_blob(struct net *net, uint64_t sequence, uint64_t to_incarnation, uint8_t to)
@@ -528,14 +434,12 @@ static void put_blob(struct net *net, uint64_t sequence, uint64_t to_incarnation
 	net_put(net, 1, 1, datagram, (size_t)n);
 }
 
-TEST(blobs, net_setup, net_teardown)
+LAN_TEST(blobs)
 {
-	struct net *net = *state;
-
 	put_blob(net, 1, NET_INC, 0); /* before we know who speaks */
 	assert_int_equal(net_receive_all(net).blobs, 0);
 	net_beat(net, 1, 1, 3);
-	(void)net_receive_all(net);
+	net_receive_all(net);
 	for (unsigned int i = 0; i < 200; i++) /* far more than are kept at a time */
 		put_blob(net, 2 + i, NET_INC, 0);
 	assert_int_equal(net_receive_all(net).blobs, 200);
@@ -545,7 +449,7 @@ TEST(blobs, net_setup, net_teardown)
 	put_blob(net, 300, NET_INC - 1, 0); /* meant for our former life */
 	put_blob(net, 301, NET_INC, 2);	    /* or for another node */
 	assert_int_equal(net_receive_all(net).blobs, 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_REPLAY), 8);
+	assert_refused(REPLAY, 8);
 }
 
 /* ---- the kernel path: node 0 probes, a bare socket plays the kernel of a peer ---- */
@@ -567,24 +471,19 @@ static struct hb_probe_keys probe_keys(const struct net *net)
 	return keys;
 }
 
-/* The next probe that `node` got by `link`; skips the vector that the set-up sent. */
-static void probe_take(struct net *net, unsigned int node, unsigned int link,
-		       uint8_t data[HB_PROBE_BYTES])
+/* The next probe that node 1 got by `link`; skips the vector that the set-up sent. */
+static void probe_take(struct net *net, unsigned int link, uint8_t data[HB_PROBE_BYTES])
 {
-	uint8_t in[HB_DATAGRAM_MAX];
 	ssize_t n;
 
 	do {
-		struct pollfd p = {.fd = net->fd[node][link], .events = POLLIN};
-
-		assert_int_equal(poll(&p, 1, NET_WAIT_US / 1000), 1);
-		n = recv(net->fd[node][link], in, sizeof in, 0);
-	} while (n > 0 && !hb_probe_is(in, (size_t)n));
+		assert_true(readable(net->fd[1][link], PATIENCE_MS));
+		n = recv(net->fd[1][link], data, HB_PROBE_BYTES, MSG_TRUNC);
+	} while (n > 0 && !hb_probe_is(data, (size_t)n));
 	assert_int_equal(n, HB_PROBE_BYTES);
-	memcpy(data, in, HB_PROBE_BYTES);
 	assert_int_equal(data[PROBE_AT_LINK], link);
 	assert_int_equal(data[PROBE_AT_FROM], 0);
-	assert_int_equal(data[PROBE_AT_TO], node);
+	assert_int_equal(data[PROBE_AT_TO], 1);
 }
 
 static const struct probe_answer LIVING = {.from_incarnation = NET_PEER_INC,
@@ -593,30 +492,31 @@ static const struct probe_answer LIVING = {.from_incarnation = NET_PEER_INC,
 					   .progress = 9,
 					   .age_us = 123};
 
-static void send_probe(struct hb_lan *lan, uint8_t peer, const struct probe *probe, ha_time now)
+static void send_probe(struct net *net, uint8_t peer, ha_time stamp)
 {
-	hb_lan_add_probe(lan, peer, probe, now);
-	hb_lan_send_probes(lan);
+	struct probe probe = probe_of(stamp);
+
+	hb_lan_add_probe(net->lan, peer, &probe, stamp);
+	hb_lan_send_probes(net->lan);
 }
 
 /* Probes node 1 now; data[k] is what it answers by link k. */
 static void probe_and_answer(struct net *net, uint8_t data[NET_LINKS][HB_PROBE_BYTES])
 {
 	struct hb_probe_keys keys = probe_keys(net);
-	struct probe probe = probe_of(clock_boot());
+	ha_time now = clock_boot();
 
-	send_probe(net->lan, 1, &probe, probe.stamp);
+	send_probe(net, 1, now);
 	for (unsigned int k = 0; k < NET_LINKS; k++) {
-		probe_take(net, 1, k, data[k]);
-		assert_int_equal(probe_get(data[k], PROBE_AT_STAMP), probe.stamp.us);
+		probe_take(net, k, data[k]);
+		assert_int_equal(probe_get(data[k], PROBE_AT_STAMP), now.us);
 		probe_make_answer(data[k], &LIVING, &keys);
 	}
 }
 
-TEST(answers, net_setup, net_teardown)
+LAN_TEST(answers)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
-	struct net *net = *state;
 	struct heard h;
 
 	for (unsigned int i = 1; i <= 20; i++) {
@@ -641,10 +541,9 @@ TEST(answers, net_setup, net_teardown)
 }
 
 /* Of many that wait, the newest of each link. */
-TEST(answers_bounded, net_setup, net_teardown)
+LAN_TEST(answers_bounded)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
-	struct net *net = *state;
 	uint64_t newest;
 	struct heard h;
 
@@ -654,8 +553,7 @@ TEST(answers_bounded, net_setup, net_teardown)
 	}
 	newest = probe_get(data[0], PROBE_AT_STAMP);
 	net_put(net, 1, 1, data[1], HB_PROBE_BYTES);
-	net_wait(net->lan);
-	h = net_receive_at(net->lan, clock_boot());
+	h = net_receive(net->lan, NULL);
 	assert_int_equal(h.answers[1][0], 1);
 	assert_int_equal(h.answers[1][1], 1);
 	assert_int_equal(h.answer.stamp.us, newest);
@@ -674,21 +572,25 @@ static void check_answer_refused(struct net *net, const uint8_t data[HB_PROBE_BY
 	assert_int_equal(hb_lan_refused(net->lan, refusal), before + 1);
 }
 
-TEST(answers_refused, net_setup, net_teardown)
+static void check_answer_taken(struct net *net, const uint8_t data[HB_PROBE_BYTES], uint8_t link)
 {
-	uint8_t data[NET_LINKS][HB_PROBE_BYTES], old[HB_PROBE_BYTES], bad[HB_PROBE_BYTES];
-	struct net *net = *state;
-	struct hb_probe_keys keys = probe_keys(net);
+	net_put(net, 1, link, data, HB_PROBE_BYTES);
+	assert_int_equal(net_receive_all(net).answers[1][link], 1);
+}
 
-	probe_and_answer(net, data);
-	memcpy(old, data[0], sizeof old);
+LAN_TEST(answers_refused)
+{
+	uint8_t data[NET_LINKS][HB_PROBE_BYTES], old[NET_LINKS][HB_PROBE_BYTES];
+	struct hb_probe_keys keys = probe_keys(net);
+	uint8_t bad[HB_PROBE_BYTES];
+
+	probe_and_answer(net, old);
 	probe_and_answer(net, data);
 	check_answer_refused(net, data[0], 2, 0, HB_REFUSED_SENDER); /* another node's address */
 	check_answer_refused(net, data[0], 1, 1, HB_REFUSED_SENDER); /* or link */
 	memcpy(bad, data[0], sizeof bad);
 	bad[PROBE_AT_MAC] ^= 1;
 	check_answer_refused(net, bad, 1, 0, HB_REFUSED_HMAC);
-	memcpy(bad, data[0], sizeof bad);
 	probe_put(bad, PROBE_AT_INCARNATION, NET_INC - 1); /* our former life asked */
 	probe_sign(bad, &keys);
 	check_answer_refused(net, bad, 1, 0, HB_REFUSED_REPLAY);
@@ -696,64 +598,55 @@ TEST(answers_refused, net_setup, net_teardown)
 	probe_put(bad, PROBE_AT_STAMP, probe_get(bad, PROBE_AT_STAMP) + 1); /* never sent */
 	probe_sign(bad, &keys);
 	check_answer_refused(net, bad, 1, 0, HB_REFUSED_REPLAY);
-	net_put(net, 1, 0, data[0], HB_PROBE_BYTES);
-	assert_int_equal(net_receive_all(net).answers[1][0], 1);
+	check_answer_taken(net, data[0], 0);
 	check_answer_refused(net, data[0], 1, 0, HB_REFUSED_REPLAY);
-	check_answer_refused(net, old, 1, 0, HB_REFUSED_REPLAY);
-	net_put(net, 1, 1, data[1], HB_PROBE_BYTES); /* the other link knows nothing of that */
-	assert_int_equal(net_receive_all(net).answers[1][1], 1);
+	check_answer_refused(net, old[0], 1, 0, HB_REFUSED_REPLAY);
+	check_answer_taken(net, data[1], 1); /* the other link knows nothing of that */
 }
 
 /* On its way or in our socket for longer than the timeout. */
-TEST(answers_late, net_setup, net_teardown)
+LAN_TEST(answers_late)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
-	struct net *net = *state;
-	ha_time sent;
+	ha_time later;
 
 	probe_and_answer(net, data);
-	sent = (ha_time){probe_get(data[0], PROBE_AT_STAMP)};
-	while (ha_time_since(clock_boot(), sent) <= NET_TIMEOUT + 1000)
-		usleep(10000);
+	outwait_timeout();
 	check_answer_refused(net, data[0], 1, 0, HB_REFUSED_STALE);
 	probe_and_answer(net, data);
 	net_put(net, 1, 0, data[0], HB_PROBE_BYTES);
-	net_wait(net->lan);
-	sent = ha_time_add(clock_boot(), NET_TIMEOUT + 1);
-	assert_int_equal(net_receive_at(net->lan, sent).answers[1][0], 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_STALE), 2);
+	later = ha_time_add(clock_boot(), NET_TIMEOUT + 1);
+	assert_int_equal(net_receive(net->lan, &later).answers[1][0], 0);
+	assert_refused(STALE, 2);
 }
 
 /* A peer's probe that no kernel took; ours, sent back; two of one microsecond; to nobody. */
-TEST(probes, net_setup, net_teardown)
+LAN_TEST(probes)
 {
-	struct net *net = *state;
 	struct hb_probe_keys keys = probe_keys(net);
 	struct hb_probe_route route = {.cluster_id = NET_LIMITS.cluster_id, .from = 1, .to = 0};
-	struct probe probe = probe_of(clock_boot());
+	ha_time now = clock_boot(), next = {now.us + 1};
+	struct probe probe = probe_of(now);
 	uint8_t data[HB_PROBE_BYTES];
 
 	hb_probe_encode(&route, &probe, &keys, data);
 	check_answer_refused(net, data, 1, 0, HB_REFUSED_PROBE);
-	send_probe(net->lan, 1, &probe, probe.stamp);
-	probe_take(net, 1, 0, data);
+	send_probe(net, 1, now);
+	probe_take(net, 0, data);
 	check_answer_refused(net, data, 1, 0, HB_REFUSED_SENDER);
-	send_probe(net->lan, 1, &probe, probe.stamp);
-	probe.stamp.us--;
-	send_probe(net->lan, 1, &probe, probe.stamp);
+	send_probe(net, 1, now);
+	send_probe(net, 1, (ha_time){now.us - 1});
 	assert_int_equal(net_stats(net, 1, 0).probes, 1);
-	probe.stamp.us += 2;
-	send_probe(net->lan, 1, &probe, probe.stamp);
+	send_probe(net, 1, next);
 	assert_int_equal(net_stats(net, 1, 0).probes, 2);
-	send_probe(net->lan, 0, &probe, probe.stamp);
-	send_probe(net->lan, NET_NODES, &probe, probe.stamp);
+	send_probe(net, 0, next);
+	send_probe(net, NET_NODES, next);
 	assert_int_equal(net_stats(net, 2, 0).probes, 0);
 }
 
 /* A system call for each would cost as much as the datagram. */
-TEST(probes_wait, net_setup, net_teardown)
+LAN_TEST(probes_wait)
 {
-	struct net *net = *state;
 	struct vector own = {.head = {.incarnation = NET_INC, .n_peers = NET_NODES, .sequence = 2}};
 	struct probe probe = probe_of(clock_boot());
 	uint64_t sent = net_stats(net, 1, 0).sent;
@@ -768,51 +661,45 @@ TEST(probes_wait, net_setup, net_teardown)
 	assert_int_equal(net_stats(net, 1, 0).probes, 1);
 }
 
-/* While a peer is behind with the keys, probes too are signed with the former one. */
-TEST(probes_rotation, net_setup, net_teardown)
+/* After the beats that were sent, a probe is signed with this key, and its answer is taken. */
+static void check_signed_with(struct net *net, uint32_t id)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
-	struct net *net = *state;
+
+	net_receive_all(net);
+	probe_and_answer(net, data);
+	assert_int_equal(probe_get(data[0], PROBE_AT_KEY) >> 32, id);
+	check_answer_taken(net, data[0], 0);
+}
+
+/* While a peer is behind with the keys, probes too are signed with the former one. */
+LAN_TEST(probes_rotation)
+{
 	struct hb_keys both = keys_of('2', '1');
-	uint32_t id;
 
 	hb_lan_set_keys(net->lan, &both);
 	net_beat(net, 1, 1, 1); /* it has the former one alone */
-	(void)net_receive_all(net);
-	probe_and_answer(net, data);
-	memcpy(&id, data[0] + PROBE_AT_KEY, sizeof id);
-	assert_int_equal(be32toh(id), both.id[1]);
-	net_put(net, 1, 0, data[0], HB_PROBE_BYTES);
-	assert_int_equal(net_receive_all(net).answers[1][0], 1);
+	check_signed_with(net, both.id[1]);
 	net->keys = both;
 	net_beat(net, 1, 2, 1);
 	net_beat(net, 2, 1ULL << 39, 1);
-	(void)net_receive_all(net);
-	probe_and_answer(net, data);
-	memcpy(&id, data[0] + PROBE_AT_KEY, sizeof id);
-	assert_int_equal(be32toh(id), both.id[0]);
-	net_put(net, 1, 0, data[0], HB_PROBE_BYTES);
-	assert_int_equal(net_receive_all(net).answers[1][0], 1);
+	check_signed_with(net, both.id[0]);
 }
 
 /* Before our incarnation is known nothing can be an answer to it. */
-TEST(answers_unasked, net_setup, net_teardown)
+LAN_TEST(answers_unasked)
 {
-	struct hb_lan_config config = net_config(0);
-	struct hb_probe_keys keys;
-	char error[HB_ERROR_SIZE];
-	uint8_t data[HB_PROBE_BYTES];
-	struct net *net = *state;
-	struct probe probe = probe_of(clock_boot());
 	struct hb_probe_route route = {.cluster_id = NET_LIMITS.cluster_id, .from = 0, .to = 1};
+	struct hb_lan_config config = net_config(0);
+	struct hb_probe_keys keys = probe_keys(net);
+	struct probe probe = probe_of(clock_boot());
+	uint8_t data[HB_PROBE_BYTES];
 
-	keys = probe_keys(net);
-	net->lan = hb_lan_free(net->lan);
-	assert_int_equal(hb_lan_new(&config, &net->lan, error), 0);
+	hb_lan_free(net->lan);
+	net->lan = net_lan(&config);
 	hb_probe_encode(&route, &probe, &keys, data);
 	probe_make_answer(data, &(struct probe_answer){.from_incarnation = 9}, &keys);
 	net_put(net, 1, 0, data, sizeof data);
-	net_wait(net->lan);
-	assert_int_equal(net_receive_at(net->lan, clock_boot()).answers[1][0], 0);
-	assert_int_equal(hb_lan_refused(net->lan, HB_REFUSED_REPLAY), 1);
+	assert_int_equal(net_receive(net->lan, NULL).answers[1][0], 0);
+	assert_refused(REPLAY, 1);
 }
