@@ -9,12 +9,9 @@
  */
 
 #include "tests/unit/store_sample.h"
+#include "tests/unit/support.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
 #include <sys/mman.h>
-#include <time.h>
 
 #define SIM_INODES  8
 #define SIM_NAMES   6
@@ -51,6 +48,8 @@ struct sim {
 	unsigned int cut_syncs; /* power is cut before so many-th sync after the fault; 0: not */
 	enum sim_fault fault;
 	bool full_next, crashed;
+	bool is_short,
+		cut_after;  /* of this call: half of the bytes; power is cut when it is done */
 	volatile bool hang; /* calls that write wait while it is set */
 	struct sample_random random;
 	struct store_io io;
@@ -83,14 +82,12 @@ static bool sim_inode_used(const struct sim *sim, int inode)
 	return sim->open == inode;
 }
 
-/* Counts a call. 0: go on; otherwise it fails. *ret_after: power is cut when it is done. */
-static int sim_enter(struct sim *sim, bool writes, bool *ret_short, bool *ret_after)
+/* Counts a call. 0: go on; otherwise it fails. */
+static int sim_enter(struct sim *sim, bool writes)
 {
-	const struct timespec step = {.tv_nsec = 1000 * 1000};
-
 	while (writes && sim->hang)
-		(void)nanosleep(&step, NULL);
-	*ret_short = *ret_after = false;
+		(void)usleep(1000);
+	sim->is_short = sim->cut_after = false;
 	if (sim->crashed)
 		return -EIO;
 	if (sim->full_next) {
@@ -99,30 +96,17 @@ static int sim_enter(struct sim *sim, bool writes, bool *ret_short, bool *ret_af
 	}
 	if (++sim->calls != sim->fail_at)
 		return 0;
-	switch (sim->fault) {
-	case SIM_EIO:
-		return -EIO;
-	case SIM_ENOSPC:
+	sim->is_short = sim->fault == SIM_SHORT || sim->fault == SIM_SHORT_FULL;
+	sim->crashed = sim->fault == SIM_CRASH_BEFORE;
+	sim->cut_after = sim->fault == SIM_CRASH_AFTER;
+	if (sim->fault == SIM_ENOSPC)
 		return -ENOSPC;
-	case SIM_SHORT:
-	case SIM_SHORT_FULL:
-		*ret_short = true;
-		return 0;
-	case SIM_CRASH_BEFORE:
-		sim->crashed = true;
-		return -EIO;
-	case SIM_CRASH_AFTER:
-		*ret_after = true;
-		return 0;
-	case SIM_FAULTS:
-	default:
-		abort();
-	}
+	return sim->fault == SIM_EIO || sim->crashed ? -EIO : 0;
 }
 
-static int sim_leave(struct sim *sim, bool after, int r)
+static int sim_leave(struct sim *sim, int r)
 {
-	if (!after)
+	if (!sim->cut_after)
 		return r;
 	sim->crashed = true;
 	return -EIO; /* nobody lives to see it */
@@ -132,14 +116,13 @@ static int sim_open(void *userdata, const char *name, int flags)
 {
 	struct sim *sim = userdata;
 	struct sim_name *entry;
-	bool is_short, after;
-	int r = sim_enter(sim, flags & O_CREAT, &is_short, &after), inode;
+	int r = sim_enter(sim, flags & O_CREAT), inode;
 
 	if (r < 0)
 		return r;
 	entry = sim_find(sim->cache, name);
 	if (!entry && !(flags & O_CREAT))
-		return sim_leave(sim, after, -ENOENT);
+		return sim_leave(sim, -ENOENT);
 	if (flags & O_TRUNC) { /* as a new file */
 		for (inode = 0; sim_inode_used(sim, inode); inode++)
 			if (inode + 1 == SIM_INODES)
@@ -150,15 +133,14 @@ static int sim_open(void *userdata, const char *name, int flags)
 		entry->inode = inode;
 	}
 	sim->open = entry->inode;
-	return sim_leave(sim, after, 100 + sim->open);
+	return sim_leave(sim, 100 + sim->open);
 }
 
 static ssize_t sim_pread(void *userdata, int fd, void *buf, size_t n, uint64_t offset)
 {
 	struct sim *sim = userdata;
 	struct sim_inode *inode = &sim->inode[fd - 100];
-	bool is_short, after;
-	int r = sim_enter(sim, false, &is_short, &after);
+	int r = sim_enter(sim, false);
 
 	if (r < 0)
 		return r;
@@ -166,9 +148,9 @@ static ssize_t sim_pread(void *userdata, int fd, void *buf, size_t n, uint64_t o
 		n = 0;
 	else if (n > inode->cache_size - offset)
 		n = inode->cache_size - offset;
-	n = is_short ? (n + 1) / 2 : n;
+	n = sim->is_short ? (n + 1) / 2 : n;
 	memcpy(buf, inode->cache + offset, n);
-	return sim_leave(sim, after, (int)n);
+	return sim_leave(sim, (int)n);
 }
 
 static void sim_put(struct sim_inode *inode, const void *buf, size_t n, uint64_t offset)
@@ -188,8 +170,7 @@ static ssize_t sim_pwrite(void *userdata, int fd, const void *buf, size_t n, uin
 {
 	struct sim *sim = userdata;
 	struct sim_inode *inode = &sim->inode[fd - 100];
-	bool is_short, after;
-	int r = sim_enter(sim, true, &is_short, &after);
+	int r = sim_enter(sim, true);
 
 	if (r == -EIO && !sim->crashed) {
 		size_t done = sample_next(&sim->random) % (n + 1);
@@ -199,20 +180,20 @@ static ssize_t sim_pwrite(void *userdata, int fd, const void *buf, size_t n, uin
 	}
 	if (r < 0)
 		return r;
-	if (is_short) {
+	if (sim->is_short) {
 		n = n / 2 + (n == 1);
 		sim->full_next = sim->fault == SIM_SHORT_FULL;
 	}
 	sim_put(inode, buf, n, offset);
-	return sim_leave(sim, after, (int)n);
+	return sim_leave(sim, (int)n);
 }
 
 static int sim_sync(void *userdata, int fd)
 {
 	struct sim *sim = userdata;
 	struct sim_inode *inode = &sim->inode[fd - 100];
-	bool is_short, after, faulty = sim->fail_at && sim->calls >= sim->fail_at;
-	int r = sim_enter(sim, true, &is_short, &after);
+	bool faulty = sim->fail_at && sim->calls >= sim->fail_at;
+	int r = sim_enter(sim, true);
 
 	if (faulty && sim->cut_syncs && --sim->cut_syncs == 0)
 		sim->crashed = true;
@@ -225,27 +206,25 @@ static int sim_sync(void *userdata, int fd)
 		inode->dirty[i] = false; /* after an error too: the page counts as clean */
 	}
 	inode->platter_size = inode->cache_size;
-	return r < 0 ? r : sim_leave(sim, after, 0);
+	return r < 0 ? r : sim_leave(sim, 0);
 }
 
 static int sim_size(void *userdata, int fd, uint64_t *ret_bytes)
 {
 	struct sim *sim = userdata;
-	bool is_short, after;
-	int r = sim_enter(sim, false, &is_short, &after);
+	int r = sim_enter(sim, false);
 
 	if (r < 0)
 		return r;
 	*ret_bytes = sim->inode[fd - 100].cache_size;
-	return sim_leave(sim, after, 0);
+	return sim_leave(sim, 0);
 }
 
 static int sim_rename(void *userdata, const char *from, const char *to)
 {
 	struct sim *sim = userdata;
 	struct sim_name *source, *target;
-	bool is_short, after;
-	int r = sim_enter(sim, true, &is_short, &after);
+	int r = sim_enter(sim, true);
 
 	if (r < 0)
 		return r;
@@ -256,35 +235,28 @@ static int sim_rename(void *userdata, const char *from, const char *to)
 	if (target)
 		target->inode = -1;
 	(void)snprintf(source->name, sizeof source->name, "%s", to);
-	return sim_leave(sim, after, 0);
+	return sim_leave(sim, 0);
 }
 
-static int sim_link(void *userdata, const char *from, const char *to)
+static int sim_link(void *, const char *, const char *)
 {
-	(void)userdata;
-	(void)from;
-	(void)to;
 	return -ENOTSUP;
 }
 
 static int sim_sync_directory(void *userdata)
 {
 	struct sim *sim = userdata;
-	bool is_short, after;
-	int r = sim_enter(sim, true, &is_short, &after);
+	int r = sim_enter(sim, true);
 
 	if (r < 0)
 		return r;
 	memcpy(sim->platter, sim->cache, sizeof sim->cache);
-	return sim_leave(sim, after, 0);
+	return sim_leave(sim, 0);
 }
 
-static void sim_close(void *userdata, int fd)
+static void sim_close(void *userdata, int)
 {
-	struct sim *sim = userdata;
-
-	(void)fd;
-	sim->open = -1;
+	((struct sim *)userdata)->open = -1;
 }
 
 /* Ends the life of the machine and begins the next one. */
@@ -316,12 +288,20 @@ static inline void sim_power_cut(struct sim *sim, enum sim_cut cut, unsigned int
 	sim->open = -1;
 }
 
+/* The `call`-th from now on fails. */
+static inline void sim_fail(struct sim *sim, unsigned int call, enum sim_fault fault)
+{
+	sim->fail_at = sim->calls + call;
+	sim->fault = fault;
+}
+
 static inline struct sim *sim_new(void)
 {
-	struct sim *sim =
-		mmap(NULL, sizeof *sim, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	void *sim = mmap(NULL, sizeof(struct sim), PROT_READ | PROT_WRITE,
+			 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
-	return sim == MAP_FAILED ? NULL : sim;
+	assert_true(sim != MAP_FAILED);
+	return sim;
 }
 
 static inline void sim_reset(struct sim *sim, uint64_t seed)

@@ -2,34 +2,20 @@
 /* The store with its real process on real files, and with a disk that hangs or is full. */
 #include "store/parent.h"
 #include "tests/unit/store_sim.h"
-#include "tests/unit/test.h"
-#include "util/clock.h"
 #include "util/log.h"
 
-#include <dirent.h>
-#include <poll.h>
 #include <pthread.h>
 #include <sched.h>
-#include <signal.h>
-#include <stdarg.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#define WAIT_US	    (30 * USEC_PER_SEC) /* for anything that must happen soon */
 #define RING	    256
 #define RUN(run, i) ((uint64_t)(run)*STORE_NUMBERS_PER_RUN + (i)) /* the i-th number of a run */
 
 struct fixture {
-	char directory[64];
 	struct sim *sim;
 	struct store *store;
 	struct durable_state state; /* what the last start found */
-	bool first_start;
 	char error[STORE_ERROR_SIZE];
 };
-
-/* ---- helpers ---- */
 
 static uint64_t store_first_number(const struct store *store)
 {
@@ -60,16 +46,31 @@ static int state_load(const char *directory, struct durable_state *ret,
 	return state_file_load(&io, ret, NULL, error);
 }
 
+static void close_store(struct fixture *f)
+{
+	f->store = store_free(f->store, PATIENCE_MS * USEC_PER_MSEC);
+}
+
+/* A start of the agent; the one before it ends first. */
 static int open_with(struct fixture *f, const struct store_io *io, uint32_t records)
 {
 	const struct store_config config = {
-		.directory = f->directory, .ring_records = records, .io = io};
-	int r;
+		.directory = scratch, .ring_records = records, .io = io};
 
+	close_store(f);
 	f->error[0] = '\0';
-	r = store_new(&config, &f->store, &f->state, f->error);
-	f->first_start = r >= 0 && f->state.generation == 0;
-	return r;
+	return store_new(&config, &f->store, &f->state, f->error);
+}
+
+static void open_simulated(struct fixture *f)
+{
+	assert_int_equal(open_with(f, &f->sim->io, RING / 2), 0);
+}
+
+static void check_refused(struct fixture *f, int error, const char *says)
+{
+	assert_int_equal(open_with(f, NULL, RING), error);
+	assert_has(f->error, says);
 }
 
 static void open_store(struct fixture *f)
@@ -78,23 +79,12 @@ static void open_store(struct fixture *f)
 		fail_msg("%s", f->error);
 }
 
-static void close_store(struct fixture *f)
-{
-	f->store = store_free(f->store, WAIT_US);
-}
-
-/* The next answer, with the limit that no test may need. */
 static int next_answer(struct fixture *f, struct store_answer *answer)
 {
-	ha_time until = ha_time_add(clock_boot(), WAIT_US);
-	int r = 0;
+	int r;
 
-	while (r == 0 && ha_time_before(clock_boot(), until)) {
-		struct pollfd pfd = {.fd = store_fd(f->store), .events = POLLIN};
-
-		if (poll(&pfd, 1, 1000) > 0)
-			r = store_dispatch(f->store, answer);
-	}
+	UNTIL (r = store_dispatch(f->store, answer))
+		(void)readable(store_fd(f->store), 1000);
 	return r;
 }
 
@@ -110,25 +100,33 @@ static int state_answer(struct fixture *f, uint64_t generation)
 	return answer.result;
 }
 
-static void write_state(struct fixture *f, uint64_t generation)
+static int hand_out(struct fixture *f, uint64_t generation)
 {
 	struct durable_state state;
 
 	sample_state(generation, &state);
 	state.incarnation = f->state.incarnation + 1;
-	assert_int_equal(store_write_state(f->store, &state), 0);
+	return store_write_state(f->store, &state);
+}
+
+static void write_state(struct fixture *f, uint64_t generation)
+{
+	assert_int_equal(hand_out(f, generation), 0);
 	assert_int_equal(state_answer(f, generation), 0);
+}
+
+static void open_with_state(struct fixture *f)
+{
+	open_store(f);
+	write_state(f, 1);
 }
 
 static void append(struct fixture *f, unsigned int n)
 {
-	for (unsigned int i = 0; i < n; i++) {
-		const struct event_record record = {
-			.event = sample_event(store_next_number(f->store)),
-			.origin_incarnation = 1,
-			.wall_us = 2,
-		};
+	struct event_record record = {.origin_incarnation = 1, .wall_us = 2};
 
+	while (n-- > 0) {
+		record.event = sample_event(store_next_number(f->store));
 		(void)store_append_event(f->store, &record);
 	}
 }
@@ -142,227 +140,174 @@ static void wait_for_events(struct fixture *f)
 	assert_int_equal(f->store->unconfirmed, f->store->memory->next);
 }
 
-static const char *path_of(const struct fixture *f, const char *name)
+static void store_events(struct fixture *f, unsigned int n)
 {
-	static char path[128];
-
-	(void)snprintf(path, sizeof path, "%s/%s", f->directory, name);
-	return path;
+	append(f, n);
+	wait_for_events(f);
 }
 
-static void flip_byte(const struct fixture *f, const char *name, off_t at)
+static struct stat stat_of(const char *name)
 {
-	int fd = open(path_of(f, name), O_RDWR | O_CLOEXEC);
+	struct stat st;
+
+	assert_int_equal(stat(in_scratch(name), &st), 0);
+	return st;
+}
+
+/* When the store has ended. */
+static void flip_byte(struct fixture *f, const char *name, off_t at)
+{
+	int fd = open(in_scratch(name), O_RDWR | O_CLOEXEC);
 	uint8_t byte;
 
-	assert_true(fd >= 0);
+	close_store(f);
 	assert_int_equal(pread(fd, &byte, 1, at), 1);
 	byte ^= 0x80;
 	assert_int_equal(pwrite(fd, &byte, 1, at), 1);
 	(void)close(fd);
 }
 
-static void assert_told(const struct fixture *f, const char *what)
-{
-	if (!strstr(f->error, what))
-		fail_msg("'%s' does not say '%s'", f->error, what);
-}
-
 /* A process of this test that is gone (not even a zombie of somebody else counts). */
 static bool gone(pid_t pid)
 {
-	char path[64], state = 'X';
-	FILE *file;
+	const char *stat = content_of(text_of("/proc/%d/stat", pid));
 
-	(void)snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
-	file = fopen(path, "re");
-	if (!file)
-		return true;
-	if (fscanf(file, "%*d (%*[^)]) %c", &state) != 1)
-		state = 'X';
-	(void)fclose(file);
-	return state == 'Z' || state == 'X';
-}
-
-static void wait_until_gone(pid_t pid)
-{
-	const struct timespec step = {.tv_nsec = 5 * 1000 * 1000};
-	ha_time until = ha_time_add(clock_boot(), WAIT_US);
-
-	while (!gone(pid) && ha_time_before(clock_boot(), until))
-		(void)nanosleep(&step, NULL);
-	assert_true(gone(pid));
-}
-
-static int set_up(void **state)
-{
-	struct fixture *f = calloc(1, sizeof *f);
-
-	if (!f)
-		return -1;
-	strcpy(f->directory, "/tmp/holdfast-store-XXXXXX");
-	f->sim = sim_new();
-	*state = f;
-	return f->sim && mkdtemp(f->directory) ? 0 : -1;
+	return !*stat || strstr(stat, ") Z ") || strstr(stat, ") X ");
 }
 
 static int tear_down(void **state)
 {
 	struct fixture *f = *state;
-	struct dirent *entry;
-	DIR *directory;
 
 	f->sim->hang = false;
-	store_free(f->store, WAIT_US);
-	directory = opendir(f->directory);
-	while (directory && (entry = readdir(directory)))
-		(void)unlinkat(dirfd(directory), entry->d_name, 0);
-	if (directory)
-		(void)closedir(directory);
-	(void)rmdir(f->directory);
+	close_store(f);
 	(void)munmap(f->sim, sizeof *f->sim);
-	free(f);
-	return 0;
+	return scratch_remove(state);
 }
+
+static int set_up(void **state)
+{
+	static struct fixture f;
+
+	f = (struct fixture){.sim = sim_new()};
+	sim_reset(f.sim, 1);
+	*state = &f;
+	return scratch_new(state);
+}
+
+#define STORE_TEST(what) TEST_WITH(what, struct fixture *f, set_up, tear_down)
 
 /* ---- states ---- */
 
-TEST(states_survive, set_up, tear_down)
+STORE_TEST(states_survive)
 {
-	struct fixture *f = *state;
 	struct durable_state want;
 
 	open_store(f);
-	assert_true(f->first_start);
 	assert_int_equal(f->state.generation, 0);
 	for (uint64_t generation = 1; generation <= 5; generation++) {
 		write_state(f, generation * 3);
-		close_store(f);
 		open_store(f);
-		assert_false(f->first_start);
 		sample_state(generation * 3, &want);
 		want.incarnation = generation;
 		assert_true(sample_same_state(&want, &f->state));
 	}
 	close_store(f);
 	memset(&f->state, 0, sizeof f->state);
-	assert_int_equal(state_load(f->directory, &f->state, f->error), 1);
+	assert_int_equal(state_load(scratch, &f->state, f->error), 1);
 	assert_int_equal(f->state.generation, 15);
 }
 
-TEST(public_start, set_up, tear_down)
+STORE_TEST(public_start)
 {
-	struct fixture *f = *state;
-	const struct store_config config = {.directory = f->directory, .lock_name = "own-lock"};
+	const struct store_config config = {.directory = scratch, .lock_name = "own-lock"};
 	struct durable_state s;
-	struct stat st;
 
 	assert_int_equal(store_new(&config, &f->store, &s, f->error), 0);
 	assert_int_equal(s.generation, 0);
-	assert_int_equal(stat(path_of(f, "own-lock"), &st), 0);
-	assert_int_equal(stat(path_of(f, EVENTS_FILE), &st), 0);
-	assert_int_equal(st.st_size, RING_HEADER_BYTES + EVENT_RING_DEFAULT * EVENT_RECORD_BYTES);
-	assert_int_equal(st.st_mode & 0777, 0600);
+	stat_of("own-lock");
+	assert_int_equal(stat_of(EVENTS_FILE).st_size,
+			 RING_HEADER_BYTES + EVENT_RING_DEFAULT * EVENT_RECORD_BYTES);
+	assert_int_equal(stat_of(EVENTS_FILE).st_mode & 0777, 0600);
 	write_state(f, 1);
-	assert_int_equal(stat(path_of(f, STATE_FILE), &st), 0);
-	assert_int_equal(st.st_size, STATE_FILE_BYTES);
-	assert_int_equal(st.st_mode & 0777, 0600);
+	assert_int_equal(stat_of(STATE_FILE).st_size, STATE_FILE_BYTES);
+	assert_int_equal(stat_of(STATE_FILE).st_mode & 0777, 0600);
 }
 
-TEST(bad_states_are_not_written, set_up, tear_down)
+STORE_TEST(bad_states_are_not_written)
 {
-	struct fixture *f = *state;
 	struct durable_state s;
 
 	open_store(f);
 	write_state(f, 7);
-	sample_state(7, &s);
-	assert_int_equal(store_write_state(f->store, &s), -EINVAL); /* not newer */
+	assert_int_equal(hand_out(f, 7), -EINVAL); /* not newer */
 	sample_state(8, &s);
 	s.epoch_reserve = UINT64_MAX;
 	assert_int_equal(store_write_state(f->store, &s), -EINVAL);
-	sample_state(8, &s);
-	assert_int_equal(store_write_state(f->store, &s), 0);
-	sample_state(9, &s);
-	assert_int_equal(store_write_state(f->store, &s), -EBUSY); /* one at a time */
+	assert_int_equal(hand_out(f, 8), 0);
+	assert_int_equal(hand_out(f, 9), -EBUSY); /* one at a time */
 	assert_int_equal(state_answer(f, 8), 0);
-	assert_int_equal(store_write_state(f->store, &s), 0);
-	assert_int_equal(state_answer(f, 9), 0);
+	write_state(f, 9);
 }
 
-TEST(bad_directories, set_up, tear_down)
+STORE_TEST(bad_directories)
 {
-	struct fixture *f = *state;
 	struct durable_state s;
 	char error[STORE_ERROR_SIZE];
 
 	assert_int_equal(state_load("/nonexistent/holdfast", &s, error), -ENOENT);
-	assert_non_null(strstr(error, "/nonexistent/holdfast: cannot open the state directory"));
-	assert_int_equal(state_load(f->directory, &s, error), 0);
+	assert_has(error, "/nonexistent/holdfast: cannot open the state directory");
+	assert_int_equal(state_load(scratch, &s, error), 0);
 	assert_int_equal(open_with(f, NULL, STORE_RING_MIN - 1), -EINVAL);
-	assert_told(f, "must be 128 to");
-	assert_int_equal(mkdir(path_of(f, STATE_FILE), 0700), 0);
+	assert_has(f->error, "must be 128 to");
+	assert_int_equal(mkdir(in_scratch(STATE_FILE), 0700), 0);
 	assert_true(open_with(f, NULL, RING) < 0);
-	assert_told(f, "state");
-	assert_int_equal(rmdir(path_of(f, STATE_FILE)), 0);
-	assert_int_equal(symlink("/dev/null", path_of(f, STATE_FILE)), 0);
-	assert_int_equal(open_with(f, NULL, RING), -ELOOP);
-	assert_told(f, "not a plain file");
+	assert_has(f->error, "state");
+	assert_int_equal(rmdir(in_scratch(STATE_FILE)), 0);
+	assert_int_equal(symlink("/dev/null", in_scratch(STATE_FILE)), 0);
+	check_refused(f, -ELOOP, "not a plain file");
 }
 
-TEST(damaged_state_stops_the_start, set_up, tear_down)
+STORE_TEST(damaged_state_stops_the_start)
 {
-	struct fixture *f = *state;
-
-	open_store(f);
-	write_state(f, 1);
+	open_with_state(f);
 	write_state(f, 2);
-	close_store(f);
 	flip_byte(f, STATE_FILE, 3 * 512 + 17);
 	for (int i = 0; i < 2; i++) { /* refusing changes nothing */
-		assert_int_equal(open_with(f, NULL, RING), -EBADMSG);
-		assert_told(f, f->directory);
-		assert_told(f, "slot 0, sector 3 (byte 1536)");
-		assert_told(f, "--reset-state");
+		check_refused(f, -EBADMSG, scratch);
+		assert_has(f->error, "slot 0, sector 3 (byte 1536)");
+		assert_has(f->error, "--reset-state");
 	}
 	flip_byte(f, STATE_FILE, 3 * 512 + 17);
-	assert_int_equal(truncate(path_of(f, STATE_FILE), STATE_FILE_BYTES - 512), 0);
-	assert_int_equal(open_with(f, NULL, RING), -EBADMSG);
-	assert_told(f, "163328 bytes, not 163840");
-	assert_int_equal(truncate(path_of(f, STATE_FILE), 0), 0);
-	assert_int_equal(open_with(f, NULL, RING), -EBADMSG);
-	assert_told(f, "has 0 bytes");
+	assert_int_equal(truncate(in_scratch(STATE_FILE), STATE_FILE_BYTES - 512), 0);
+	check_refused(f, -EBADMSG, "163328 bytes, not 163840");
+	assert_int_equal(truncate(in_scratch(STATE_FILE), 0), 0);
+	check_refused(f, -EBADMSG, "has 0 bytes");
 }
 
-TEST(missing_state_beside_events, set_up, tear_down)
+STORE_TEST(missing_state_beside_events)
 {
-	struct fixture *f = *state;
-
 	open_store(f);
 	append(f, 3); /* waits for the first state */
 	assert_int_equal(f->store->in_flight, 0);
-	close_store(f);
 	open_store(f); /* so nothing was left: still the first start */
-	assert_true(f->first_start);
+	assert_int_equal(f->state.generation, 0);
 	assert_int_equal(store_next_number(f->store), RUN(1, 1));
 	append(f, 3);
 	write_state(f, 1);
 	wait_for_events(f);
 	close_store(f);
-	assert_int_equal(unlink(path_of(f, STATE_FILE)), 0);
-	assert_int_equal(open_with(f, NULL, RING), -EBADMSG);
-	assert_told(f, "missing, but the event file has records");
+	assert_int_equal(unlink(in_scratch(STATE_FILE)), 0);
+	check_refused(f, -EBADMSG, "missing, but the event file has records");
 }
 
 /* ---- reset ---- */
 
-TEST(reset, set_up, tear_down)
+STORE_TEST(reset)
 {
 	const struct state_reset_options options = {
 		.epoch = 1000, .incarnation = 3, .lease_max_us = 1000000};
-	struct fixture *f = *state;
 	struct durable_state s, out;
-	struct stat st;
 
 	open_store(f);
 	sample_state(4, &s);
@@ -372,40 +317,38 @@ TEST(reset, set_up, tear_down)
 	s.forgetful = false;
 	assert_int_equal(store_write_state(f->store, &s), 0);
 	assert_int_equal(state_answer(f, 4), 0);
-	assert_int_equal(state_reset(f->directory, NULL, &options, &out, f->error), -EBUSY);
+	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), -EBUSY);
 	close_store(f);
-	assert_int_equal(state_reset(f->directory, NULL, &options, &out, f->error), -EEXIST);
-	assert_told(f, "sound");
+	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), -EEXIST);
+	assert_has(f->error, "sound");
 
 	flip_byte(f, STATE_FILE, 5 * 512);
 	flip_byte(f, STATE_FILE, STATE_SLOT_BYTES + 100); /* the second slot's first sector */
-	assert_int_equal(state_reset(f->directory, NULL, &options, &out, f->error), 0);
+	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), 0);
 	assert_int_equal(out.epoch_reserve, 5000 + STATE_RESET_EPOCHS);
 	assert_int_equal(out.incarnation, 3 + STATE_RESET_INCARNATIONS);
 	assert_int_equal(out.lease_max_us, 9000000);
 	assert_int_equal(out.generation, 5);
-	assert_int_equal(stat(path_of(f, STATE_FILE ".damaged-1"), &st), 0);
-	assert_int_equal(st.st_size, STATE_FILE_BYTES);
+	assert_int_equal(stat_of(STATE_FILE ".damaged-1").st_size, STATE_FILE_BYTES);
 	open_store(f);
-	assert_false(f->first_start);
 	assert_true(sample_same_state(&out, &f->state));
 	write_state(f, 6);
 	close_store(f);
 
 	/* once more, now with a file of which nothing is left */
-	assert_int_equal(truncate(path_of(f, STATE_FILE), 0), 0);
-	assert_int_equal(state_reset(f->directory, NULL, &options, &out, f->error), 0);
+	assert_int_equal(truncate(in_scratch(STATE_FILE), 0), 0);
+	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), 0);
 	assert_int_equal(out.epoch_reserve, 1000 + STATE_RESET_EPOCHS);
-	assert_int_equal(stat(path_of(f, STATE_FILE ".damaged-2"), &st), 0);
+	stat_of(STATE_FILE ".damaged-2");
 
 	/* and with none at all, as after a new disk */
-	assert_int_equal(unlink(path_of(f, STATE_FILE)), 0);
-	assert_int_equal(state_reset(f->directory, NULL, &options, &out, f->error), 0);
+	assert_int_equal(unlink(in_scratch(STATE_FILE)), 0);
+	assert_int_equal(state_reset(scratch, NULL, &options, &out, f->error), 0);
 	open_store(f);
-	assert_false(f->first_start);
+	assert_int_not_equal(f->state.generation, 0);
 }
 
-TEST(reset_needs_all_figures, set_up, tear_down)
+STORE_TEST(reset_needs_all_figures)
 {
 	static const struct state_reset_options bad[] = {
 		{.epoch = 0, .incarnation = 1, .lease_max_us = 1},
@@ -414,15 +357,13 @@ TEST(reset_needs_all_figures, set_up, tear_down)
 		{.epoch = EPOCH_MAX, .incarnation = 1, .lease_max_us = 1},
 		{.epoch = 1, .incarnation = UINT64_MAX, .lease_max_us = 1},
 	};
-	struct fixture *f = *state;
 	struct durable_state out;
-	struct stat st;
 
-	for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-		assert_int_equal(state_reset(f->directory, NULL, &bad[i], &out, f->error), -EINVAL);
-		assert_told(f, "missing or out of range");
+	EACH (options, bad) {
+		assert_int_equal(state_reset(scratch, NULL, options, &out, f->error), -EINVAL);
+		assert_has(f->error, "missing or out of range");
 	}
-	assert_int_equal(stat(path_of(f, STATE_FILE), &st), -1);
+	assert_int_equal(access(in_scratch(STATE_FILE), F_OK), -1);
 }
 
 /* ---- events ---- */
@@ -435,22 +376,16 @@ static void check_numbers(const struct fixture *f, uint64_t first, uint64_t next
 	assert_null(store_event(f->store, next));
 }
 
-TEST(events_survive, set_up, tear_down)
+STORE_TEST(events_survive)
 {
-	struct fixture *f = *state;
-
-	open_store(f);
-	write_state(f, 1);
+	open_with_state(f);
 	check_numbers(f, RUN(1, 1), RUN(1, 1));
 	append(f, 100);
 	check_numbers(f, RUN(1, 1), RUN(1, 101));
 	wait_for_events(f);
-	close_store(f);
 	open_store(f);
 	check_numbers(f, RUN(1, 1), RUN(2, 1));
-	append(f, RING - 20); /* round once */
-	wait_for_events(f);
-	close_store(f);
+	store_events(f, RING - 20); /* round once */
 	open_store(f);
 	/* no state of the second run was written: the gap it is */
 	check_numbers(f, RUN(1, 81), RUN(2, RING - 20 + STORE_NUMBER_GAP + 1));
@@ -473,12 +408,9 @@ TEST(events_survive, set_up, tear_down)
 	assert_int_equal(store_events_lost(f->store), 0);
 }
 
-TEST(events_by_origin, set_up, tear_down)
+STORE_TEST(events_by_origin)
 {
-	struct fixture *f = *state;
-
-	open_store(f);
-	write_state(f, 1);
+	open_with_state(f);
 	for (uint64_t i = 1; i <= 2 * RING; i++) {
 		const struct event_record record = {
 			.event = {.id = EVENT_NODE_HEARD, .origin = (uint8_t)(i % 3)},
@@ -508,7 +440,6 @@ TEST(events_by_origin, set_up, tear_down)
 		assert_int_equal(store_origin_newest(f->store, 1), 10 * (2 * RING - 1));
 		assert_int_equal(store_origin_newest(f->store, 0), 10 * (2 * RING - 2));
 		assert_int_equal(store_origin_newest(f->store, 3), 0);
-		close_store(f);
 		open_store(f);
 	}
 }
@@ -540,9 +471,8 @@ static void *read_events(void *userdata)
 	return NULL;
 }
 
-TEST(events_for_another_process, set_up, tear_down)
+STORE_TEST(events_for_another_process)
 {
-	struct fixture *f = *state;
 	struct event_record record = {.event = {.id = EVENT_NODE_SILENT}};
 	struct reader reader = {0};
 	uint64_t first, end, next;
@@ -577,47 +507,34 @@ TEST(events_for_another_process, set_up, tear_down)
 	assert_true(event_ring_open(STDIN_FILENO, &reader.ring) < 0);
 }
 
-TEST(ring_of_another_size, set_up, tear_down)
+STORE_TEST(ring_of_another_size)
 {
-	struct fixture *f = *state;
-
-	open_store(f);
-	write_state(f, 1);
-	append(f, 200);
-	wait_for_events(f);
-	close_store(f);
+	open_with_state(f);
+	store_events(f, 200);
 	assert_int_equal(open_with(f, NULL, 128), 0);
 	assert_int_equal(store_first_number(f->store), RUN(1, 73));
 	assert_non_null(store_event(f->store, RUN(1, 200)));
-	append(f, 50);
-	wait_for_events(f);
-	close_store(f);
+	store_events(f, 50);
 	assert_int_equal(open_with(f, NULL, 1024), 0);
 	assert_int_equal(store_first_number(f->store), RUN(1, 123));
 	assert_non_null(store_event(f->store, RUN(2, 1)));
-	close_store(f);
 	assert_int_equal(open_with(f, NULL, 1024), 0);
 	assert_int_equal(store_first_number(f->store), RUN(1, 123));
 }
 
-TEST(damaged_events_stop_the_start, set_up, tear_down)
+STORE_TEST(damaged_events_stop_the_start)
 {
-	struct fixture *f = *state;
 	struct store_answer answer;
 
-	open_store(f);
-	write_state(f, 1);
-	append(f, 100);
-	wait_for_events(f);
+	open_with_state(f);
+	store_events(f, 100);
 	append(f, 1);
 	assert_int_equal(next_answer(f, &answer), 1);
-	close_store(f);
 	flip_byte(f, EVENTS_FILE, RING_HEADER_BYTES + 40 * EVENT_RECORD_BYTES + 20);
-	assert_int_equal(open_with(f, NULL, RING), -EBADMSG);
-	assert_told(f, f->directory);
-	assert_told(f, "record 40 (byte 24576)");
-	assert_told(f, "Move it away");
-	assert_int_equal(unlink(path_of(f, EVENTS_FILE)), 0); /* as the message says */
+	check_refused(f, -EBADMSG, scratch);
+	assert_has(f->error, "record 40 (byte 24576)");
+	assert_has(f->error, "Move it away");
+	assert_int_equal(unlink(in_scratch(EVENTS_FILE)), 0); /* as the message says */
 	open_store(f);
 	assert_int_equal(f->state.generation, 1);
 	assert_int_equal(f->store->memory->next, 0);
@@ -626,41 +543,31 @@ TEST(damaged_events_stop_the_start, set_up, tear_down)
 
 /* ---- lock ---- */
 
-TEST(second_agent, set_up, tear_down)
+STORE_TEST(second_agent)
 {
-	struct fixture *f = *state;
 	struct fixture other = *f;
-	char pid[32];
 
 	open_store(f);
-	assert_int_equal(open_with(&other, NULL, RING), -EBUSY);
-	(void)snprintf(pid, sizeof pid, "(process %d)", (int)getpid());
-	assert_told(&other, "another holdfastd");
-	assert_told(&other, pid);
-	assert_told(&other, other.directory);
-	close_store(f);
+	check_refused(&other, -EBUSY, "another holdfastd");
+	assert_has(other.error, text_of("(process %d)", getpid()));
+	assert_has(other.error, scratch);
 	open_store(f);
 }
 
 /* ---- a disk that hangs, fails, is full ---- */
 
-TEST(hanging_disk_holds_up_nobody, set_up, tear_down)
+STORE_TEST(hanging_disk_holds_up_nobody)
 {
-	struct fixture *f = *state;
-	struct durable_state s;
 	ha_time start;
 
-	sim_reset(f->sim, 1);
-	assert_int_equal(open_with(f, &f->sim->io, RING / 2), 0);
+	open_simulated(f);
 	write_state(f, 1);
 	f->sim->hang = true;
 	start = clock_boot();
-	sample_state(2, &s);
-	assert_int_equal(store_write_state(f->store, &s), 0);
+	assert_int_equal(hand_out(f, 2), 0);
 	append(f, 10000); /* bounded: the ring is all there is */
-	sample_state(3, &s);
-	assert_int_equal(store_write_state(f->store, &s), -EBUSY);
-	assert_true(ha_time_since(clock_boot(), start) < 10 * USEC_PER_SEC);
+	assert_int_equal(hand_out(f, 3), -EBUSY);
+	assert_true(us_since(start) < 10 * USEC_PER_SEC);
 	assert_int_equal(store_next_number(f->store), RUN(1, 10001));
 	assert_int_equal(store_first_number(f->store), RUN(1, 10001 - RING / 2));
 	assert_int_equal(store_events_lost(f->store), 10000 - RING / 2 - f->store->in_flight);
@@ -668,8 +575,7 @@ TEST(hanging_disk_holds_up_nobody, set_up, tear_down)
 	assert_int_equal(state_answer(f, 2), 0);
 	wait_for_events(f);
 	assert_int_equal(store_events_lost(f->store), 10000 - RING / 2 - 1);
-	close_store(f);
-	assert_int_equal(open_with(f, &f->sim->io, RING / 2), 0);
+	open_simulated(f);
 	assert_int_equal(f->state.generation, 2);
 	assert_non_null(store_event(f->store, RUN(1, 10000)));
 	/* the end does not wait longer than it is told to */
@@ -677,37 +583,29 @@ TEST(hanging_disk_holds_up_nobody, set_up, tear_down)
 	append(f, 1);
 	start = clock_boot();
 	f->store = store_free(f->store, 50 * USEC_PER_MSEC);
-	assert_true(ha_time_since(clock_boot(), start) < 10 * USEC_PER_SEC);
+	assert_true(us_since(start) < 10 * USEC_PER_SEC);
 	f->sim->hang = false;
 }
 
-TEST(full_disk_and_after, set_up, tear_down)
+STORE_TEST(full_disk_and_after)
 {
-	struct fixture *f = *state;
 	struct store_answer answer;
-	struct durable_state s;
 
-	sim_reset(f->sim, 1);
-	assert_int_equal(open_with(f, &f->sim->io, RING / 2), 0);
+	open_simulated(f);
 	write_state(f, 1);
-	f->sim->fail_at = f->sim->calls + 3; /* open, size, write */
-	f->sim->fault = SIM_ENOSPC;
-	sample_state(2, &s);
-	assert_int_equal(store_write_state(f->store, &s), 0);
+	sim_fail(f->sim, 3, SIM_ENOSPC); /* open, size, write */
+	assert_int_equal(hand_out(f, 2), 0);
 	assert_int_equal(state_answer(f, 2), -ENOSPC);
 	write_state(f, 3);
-	f->sim->fail_at = f->sim->calls + 4; /* the sync */
-	f->sim->fault = SIM_EIO;
+	sim_fail(f->sim, 4, SIM_EIO); /* the sync */
 	append(f, 1);
 	assert_int_equal(next_answer(f, &answer), 1);
 	assert_int_equal(answer.generation, 0);
 	assert_int_equal(answer.result, -EIO);
 	assert_int_equal(f->store->in_flight, 0); /* no retry in a circle */
-	append(f, 1);
-	wait_for_events(f);
+	store_events(f, 1);
 	assert_int_equal(store_events_lost(f->store), 0);
-	close_store(f);
-	assert_int_equal(open_with(f, &f->sim->io, RING / 2), 0);
+	open_simulated(f);
 	assert_int_equal(f->state.generation, 3);
 	assert_non_null(store_event(f->store, RUN(1, 1)));
 	assert_non_null(store_event(f->store, RUN(1, 2)));
@@ -715,20 +613,16 @@ TEST(full_disk_and_after, set_up, tear_down)
 
 /* ---- the process ---- */
 
-TEST(death_of_the_process, set_up, tear_down)
+STORE_TEST(death_of_the_process)
 {
-	struct fixture *f = *state;
 	struct store_answer answer;
-	struct durable_state s;
 	int fd;
 
-	sim_reset(f->sim, 1);
-	assert_int_equal(open_with(f, &f->sim->io, RING / 2), 0);
+	open_simulated(f);
 	write_state(f, 1);
 	fd = store_fd(f->store);
 	f->sim->hang = true;
-	sample_state(2, &s);
-	assert_int_equal(store_write_state(f->store, &s), 0);
+	assert_int_equal(hand_out(f, 2), 0);
 	append(f, 5);
 	assert_int_equal(kill(f->store->child, SIGKILL), 0);
 	assert_int_equal(next_answer(f, &answer), 1);
@@ -739,23 +633,19 @@ TEST(death_of_the_process, set_up, tear_down)
 	f->sim->hang = false;
 	f->sim->open = -1;
 	write_state(f, 3); /* starts a new one */
-	append(f, 1);
-	wait_for_events(f);
+	store_events(f, 1);
 	assert_int_equal(store_fd(f->store), fd);
 	assert_int_equal(store_events_lost(f->store), 0);
-	close_store(f);
-	assert_int_equal(open_with(f, &f->sim->io, RING / 2), 0);
+	open_simulated(f);
 	assert_int_equal(f->state.generation, 3);
 	assert_non_null(store_event(f->store, RUN(1, 6)));
 }
 
 /* Noticed by a write too, before anybody looks for answers; and it is not started for ever. */
-TEST(process_that_dies_again_and_again, set_up, tear_down)
+STORE_TEST(process_that_dies_again_and_again)
 {
-	struct fixture *f = *state;
 	uint64_t generation = 1;
 	struct store_answer answer;
-	struct durable_state s;
 	int r = 0;
 
 	open_store(f);
@@ -764,9 +654,8 @@ TEST(process_that_dies_again_and_again, set_up, tear_down)
 		pid_t child = f->store->child;
 
 		assert_int_equal(kill(child, SIGKILL), 0);
-		wait_until_gone(child);
-		sample_state(++generation, &s);
-		r = store_write_state(f->store, &s);
+		WAIT_FOR(gone(child));
+		r = hand_out(f, ++generation);
 		while (r == 0 && next_answer(f, &answer) != 1)
 			;
 	}
@@ -776,96 +665,54 @@ TEST(process_that_dies_again_and_again, set_up, tear_down)
 	append(f, 1);
 	assert_int_equal(next_answer(f, &answer), -EPIPE);
 	write_state(f, generation + 1);
-	append(f, 1);
-	wait_for_events(f);
+	store_events(f, 1);
 }
 
-static void read_status(pid_t pid, const char *name, char *ret, size_t size)
-{
-	char path[64], line[256];
-	FILE *file;
-
-	(void)snprintf(path, sizeof path, "/proc/%d/status", (int)pid);
-	file = fopen(path, "re");
-	assert_non_null(file);
-	ret[0] = '\0';
-	while (fgets(line, sizeof line, file))
-		if (strncmp(line, name, strlen(name)) == 0)
-			(void)snprintf(ret, size, "%s", line + strlen(name));
-	(void)fclose(file);
-}
-
-TEST(process_is_plain, set_up, tear_down)
+STORE_TEST(process_is_plain)
 {
 	const struct sched_param realtime = {.sched_priority = 1};
-	struct fixture *f = *state;
-	unsigned int n_open = 0;
-	char text[256], path[64];
-	struct dirent *entry;
-	DIR *fds;
 	int pipe_fds[2];
-	bool was_realtime;
+	pid_t child;
 
 	assert_int_equal(pipe(pipe_fds), 0); /* something of the agent's */
-	was_realtime = sched_setscheduler(0, SCHED_FIFO, &realtime) == 0;
-	open_store(f);
-	write_state(f, 1); /* it has become what it is */
-	if (was_realtime)
-		assert_int_equal(sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0}), 0);
-	else
+	if (sched_setscheduler(0, SCHED_FIFO, &realtime) < 0)
 		print_message("not allowed to be real-time: that part is not tested\n");
-	assert_int_equal(sched_getscheduler(f->store->child), SCHED_OTHER);
-	read_status(f->store->child, "Name:", text, sizeof text);
-	assert_string_equal(text, "\tholdfast-store\n");
-	(void)snprintf(path, sizeof path, "/proc/%d/fd", (int)f->store->child);
-	fds = opendir(path);
-	assert_non_null(fds);
-	while ((entry = readdir(fds)))
-		if (entry->d_name[0] != '.' && atoi(entry->d_name) > STDERR_FILENO)
-			n_open++;
-	(void)closedir(fds);
-	assert_int_equal(n_open, 3); /* socket, directory, lock */
+	open_with_state(f); /* it has become what it is */
+	child = f->store->child;
+	assert_int_equal(sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0}), 0);
+	assert_int_equal(sched_getscheduler(child), SCHED_OTHER);
+	assert_string_equal(content_of(text_of("/proc/%d/comm", child)), "holdfast-store\n");
+	shell("test $(ls /proc/%d/fd | grep -cvx '[012]') = 3",
+	      child); /* socket, directory, lock */
 	(void)close(pipe_fds[0]);
 	(void)close(pipe_fds[1]);
 	/* what systemd or a terminal sends to all processes is for the agent to act on */
-	assert_int_equal(kill(f->store->child, SIGTERM), 0);
-	assert_int_equal(kill(f->store->child, SIGINT), 0);
-	assert_int_equal(kill(f->store->child, SIGHUP), 0);
-	assert_int_equal(kill(f->store->child, SIGUSR2), 0);
+	shell("for signal in TERM INT HUP USR2; do kill -s $signal %d || exit; done", child);
 	write_state(f, 2);
 }
 
 /* The agent of a process of its own: hands out a state and some events, and waits. */
 static void __attribute__((noreturn)) be_agent(struct fixture *f, int ready)
 {
-	const struct store_config config = {
-		.directory = f->directory, .ring_records = RING / 2, .io = &f->sim->io};
-	struct durable_state s;
-	pid_t child;
-
-	if (store_new(&config, &f->store, &s, f->error) < 0)
+	if (open_with(f, &f->sim->io, RING / 2) < 0)
 		_exit(1);
-	sample_state(s.generation + 1, &s);
 	f->sim->hang = true;
-	if (store_write_state(f->store, &s) < 0)
+	if (hand_out(f, 2) < 0)
 		_exit(1);
 	append(f, 3);
-	child = f->store->child;
-	if (write(ready, &child, sizeof child) != sizeof child)
+	if (write(ready, &f->store->child, sizeof(pid_t)) != sizeof(pid_t))
 		_exit(1);
 	for (;;)
 		(void)pause();
 }
 
 /* Killed without warning: the write on its way is finished, and only then may the next start. */
-TEST(death_of_the_agent, set_up, tear_down)
+STORE_TEST(death_of_the_agent)
 {
-	struct fixture *f = *state;
 	pid_t agent, child = 0, releaser;
 	int ready[2];
 
-	sim_reset(f->sim, 1);
-	assert_int_equal(open_with(f, &f->sim->io, RING / 2), 0);
+	open_simulated(f);
 	write_state(f, 1);
 	close_store(f);
 	assert_int_equal(pipe(ready), 0);
@@ -873,28 +720,23 @@ TEST(death_of_the_agent, set_up, tear_down)
 	if (agent == 0)
 		be_agent(f, ready[1]);
 	assert_int_equal(read(ready[0], &child, sizeof child), sizeof child);
-	assert_int_equal(kill(agent, SIGKILL), 0);
-	assert_int_equal(waitpid(agent, NULL, 0), agent);
+	kill_child(agent);
 	assert_false(gone(child)); /* it hangs in its write */
 	releaser = fork();
 	if (releaser == 0) {
-		const struct timespec pause = {.tv_nsec = 200 * 1000 * 1000};
-
-		(void)nanosleep(&pause, NULL);
+		(void)usleep(200000);
 		f->sim->hang = false;
 		_exit(0);
 	}
-	assert_int_equal(open_with(f, &f->sim->io, RING / 2), 0); /* waits for the lock */
+	open_simulated(f); /* waits for the lock */
 	assert_false(f->sim->hang);
 	assert_int_equal(f->state.generation, 2);
-	wait_until_gone(child);
+	WAIT_FOR(gone(child));
 	assert_int_equal(f->store->memory->next, 1); /* the one on its way */
-	assert_int_equal(waitpid(releaser, NULL, 0), releaser);
+	exit_of(releaser);
 	(void)close(ready[0]);
 	(void)close(ready[1]);
 }
-
-/* ---- */
 
 int main(void)
 {

@@ -7,12 +7,7 @@
  */
 #include "store/parent.h"
 #include "tests/unit/store_sim.h"
-#include "tests/unit/test.h"
 #include "util/log.h"
-
-#include <stdarg.h>
-#include <sys/socket.h>
-#include <unistd.h>
 
 #define VARIANTS   16 /* of run() */
 #define CUTS	   1  /* the one that loses all that was not synced */
@@ -22,9 +17,9 @@
 #define RING	   STORE_RING_MIN
 #define HANDED_MAX 64
 #define EVENTS_MAX 1024
-#define WAIT_US	   (30 * USEC_PER_SEC)
 
-static char directory[] = "/tmp/holdfast-anomaly-XXXXXX";
+static struct sim *sim;
+static char error[STORE_ERROR_SIZE];
 
 /* In place of store/spawn.c: the store process is this one. */
 static struct store_child served = {.socket = -1};
@@ -46,7 +41,6 @@ pid_t store_spawn(const struct store_child *child, int *ret_fd)
 
 /* What the outside world was told. */
 struct witness {
-	struct sim *sim;
 	struct store *store;
 	struct durable_state state; /* scratch */
 	/* every state that was handed out, in order */
@@ -69,12 +63,12 @@ struct witness {
 	const char *story;
 };
 
-#define check(witness, condition)                                                               \
-	do {                                                                                    \
-		if (!(condition))                                                               \
-			fail_msg("%s: fault %d at call %u, seed %llu: not " #condition,         \
-				 (witness)->story, (int)(witness)->sim->fault,                  \
-				 (witness)->sim->fail_at, (unsigned long long)(witness)->seed); \
+#define check(witness, condition)                                                       \
+	do {                                                                            \
+		if (!(condition))                                                       \
+			fail_msg("%s: fault %d at call %u, seed %llu: not " #condition, \
+				 (witness)->story, (int)sim->fault, sim->fail_at,       \
+				 (unsigned long long)(witness)->seed);                  \
 	} while (0)
 
 static void make_state(const struct witness *w, unsigned int which, struct durable_state *state)
@@ -155,7 +149,7 @@ static void take_answers(struct witness *w)
 		uint64_t sent = w->store->sent_generation;
 
 		check(w, store_child_serve(&served));
-		if (store_dispatch(w->store, &answer) <= 0 || w->sim->crashed)
+		if (store_dispatch(w->store, &answer) <= 0 || sim->crashed)
 			continue;
 		if (answer.generation && answer.result >= 0) {
 			check(w, answer.generation == sent);
@@ -197,9 +191,8 @@ static void append_events(struct witness *w, unsigned int n)
 static void live(struct witness *w, unsigned int rounds, bool states, unsigned int burst)
 {
 	const struct store_config config = {
-		.directory = directory, .ring_records = RING, .io = &w->sim->io};
+		.directory = scratch, .ring_records = RING, .io = &sim->io};
 	struct durable_state found;
-	char error[STORE_ERROR_SIZE];
 	int r;
 
 	r = store_new(&config, &w->store, &found, error);
@@ -216,7 +209,7 @@ static void live(struct witness *w, unsigned int rounds, bool states, unsigned i
 	check_events(w);
 	w->talks = false;
 	w->incarnation = found.incarnation + 1;
-	for (unsigned int i = 0; i < rounds && !w->sim->crashed; i++) {
+	for (unsigned int i = 0; i < rounds && !sim->crashed; i++) {
 		if (states || i == 0)
 			write_state(w);
 		append_events(w, burst);
@@ -234,11 +227,9 @@ static void live(struct witness *w, unsigned int rounds, bool states, unsigned i
 static unsigned int run(struct witness *w, unsigned int fail_at, enum sim_fault fault,
 			uint64_t variant, bool states)
 {
-	struct sim *sim = w->sim;
 	bool cuts = variant % 2;
 
 	memset(w, 0, sizeof *w);
-	w->sim = sim;
 	w->story = states ? "states" : "events";
 	w->seed = variant * 1000;
 	sim_reset(sim, variant * 1000 + fail_at);
@@ -271,8 +262,9 @@ static unsigned int variant_of(unsigned int call, unsigned int fault)
  * Each call with each fault, in one of the ways to end (I/O errors: in three); HOLDFAST_LONG: in
  * all of them.
  */
-static void every_call_fails(struct witness *w, bool states)
+static void every_call_fails(bool states)
 {
+	static struct witness witness, *w = &witness;
 	bool all = getenv("HOLDFAST_LONG") != NULL;
 	unsigned int runs = 0;
 
@@ -294,195 +286,172 @@ static void every_call_fails(struct witness *w, bool states)
 
 TEST(states_when_every_call_fails)
 {
-	every_call_fails(*state, true);
+	every_call_fails(true);
 }
 
 TEST(events_when_every_call_fails)
 {
-	every_call_fails(*state, false);
+	every_call_fails(false);
+}
+
+/* ---- the files alone ---- */
+
+#define SYNC 4 /* the calls of a state's write are open, size, write and sync */
+
+static struct state_position position;
+
+static struct sim_inode *file_of(const char *name)
+{
+	return &sim->inode[sim_find(sim->cache, name)->inode];
+}
+
+/* Writes the sample of this generation as the store does, and returns the result. */
+static int write_sample(uint64_t generation)
+{
+	struct state_target target;
+	struct durable_state s;
+	int r;
+
+	sample_state(generation, &s);
+	state_position_target(&position, &target);
+	r = state_file_write(&sim->io, &target, &s);
+	state_position_done(&position, &target, generation, r);
+	return r;
+}
+
+/* A new disk, on which all generations up to `last` are confirmed. */
+static void write_samples(uint64_t seed, uint64_t last)
+{
+	sim_reset(sim, seed);
+	position = (struct state_position){0};
+	for (uint64_t generation = 1; generation <= last; generation++)
+		assert_int_equal(write_sample(generation), 0);
+}
+
+/* What a start finds is a whole sample. Returns its generation. */
+static uint64_t load_sample(void)
+{
+	struct durable_state got, sample;
+
+	sim->fail_at = 0;
+	if (state_file_load(&sim->io, &got, &position, error) != 1)
+		fail_msg("fault %d: %s", (int)sim->fault, error);
+	sample_state(got.generation, &sample);
+	assert_true(sample_same_state(&sample, &got));
+	return got.generation;
+}
+
+/* Power is cut in the sync of this generation, when `sectors` of it are on the platter. */
+static void tear(uint64_t generation, unsigned int sectors)
+{
+	sim_fail(sim, SYNC, SIM_CRASH_BEFORE);
+	assert_int_equal(write_sample(generation), -EIO);
+	assert_true(sim->crashed);
+	sim_power_cut(sim, SIM_CUT_PREFIX, sectors);
 }
 
 /* The sync of a state write is cut after each of its sectors. */
 TEST(state_torn_at_each_sector)
 {
-	struct witness *w = *state;
-	struct durable_state got, old, new;
-	struct state_position position = {0};
-	struct state_target target;
-	char error[STORE_ERROR_SIZE];
-	struct sim *sim = w->sim;
-
 	for (unsigned int prefix = 0; prefix <= STATE_SECTORS; prefix++) {
-		sim_reset(sim, prefix);
-		position = (struct state_position){0};
-		for (uint64_t generation = 1; generation <= 4; generation++) {
-			sample_state(generation, &old);
-			state_position_target(&position, &target);
-			assert_int_equal(state_file_write(&sim->io, &target, &old), 0);
-			state_position_done(&position, &target, generation, 0);
-		}
-		sample_state(5, &new);
-		state_position_target(&position, &target);
-		sim->fail_at = sim->calls + 4; /* open, size, write, sync */
-		sim->fault = SIM_CRASH_BEFORE;
-		assert_int_equal(state_file_write(&sim->io, &target, &new), -EIO);
-		assert_true(sim->crashed);
-		sim_power_cut(sim, SIM_CUT_PREFIX, prefix);
-		sim->fail_at = 0;
-		assert_int_equal(state_file_load(&sim->io, &got, &position, error), 1);
-		assert_true(sample_same_state(&got, prefix == STATE_SECTORS ? &new : &old));
+		write_samples(prefix, 4);
+		tear(5, prefix);
+		assert_int_equal(load_sample(), prefix == STATE_SECTORS ? 5 : 4);
 	}
 }
 
 /* Generation 4 fails at `call` of its write, then 5 is cut off in its sync. */
-static void fail_then_cut(struct sim *sim, enum sim_fault fault, unsigned int call,
-			  unsigned int prefix)
+static void fail_then_cut(enum sim_fault fault, unsigned int call, unsigned int prefix)
 {
-	struct durable_state s, got;
-	struct state_position position = {0};
-	struct state_target target;
-	char error[STORE_ERROR_SIZE];
-
-	sim_reset(sim, prefix);
-	for (uint64_t generation = 1; generation <= 5; generation++) {
-		int r;
-
-		sample_state(generation, &s);
-		state_position_target(&position, &target);
-		if (generation == 4) {
-			sim->fail_at = sim->calls + call;
-			sim->fault = fault;
-			sim->cut_syncs = 1;
-		}
-		r = state_file_write(&sim->io, &target, &s);
-		assert_true(generation < 4 ? r == 0 : r < 0);
-		state_position_done(&position, &target, generation, r);
-	}
-	assert_true(sim->crashed);
+	write_samples(prefix, 3);
+	sim_fail(sim, call, fault);
+	sim->cut_syncs = 1;
+	assert_true(write_sample(4) < 0);
+	assert_true(write_sample(5) < 0 && sim->crashed);
 	sim_power_cut(sim, prefix < 2 * STATE_SECTORS ? SIM_CUT_PREFIX : SIM_CUT_RANDOM, prefix);
-	sim->fail_at = 0;
-	if (state_file_load(&sim->io, &got, &position, error) != 1)
-		fail_msg("fault %d at call %u, prefix %u: %s", (int)fault, call, prefix, error);
-	assert_in_range(got.generation, 3, 5);
-	sample_state(got.generation, &s);
-	assert_true(sample_same_state(&s, &got));
+	assert_in_range(load_sample(), 3, 5);
 }
 
 TEST(write_after_a_failed_one_is_cut)
 {
-	struct witness *w = *state;
-
 	for (unsigned int prefix = 0; prefix < 2 * STATE_SECTORS + 24; prefix += 3)
-		for (unsigned int call = 1; call <= 4; call++) {
-			fail_then_cut(w->sim, SIM_EIO, call, prefix);
-			fail_then_cut(w->sim, SIM_ENOSPC, call, prefix);
+		for (unsigned int call = 1; call <= SYNC; call++) {
+			fail_then_cut(SIM_EIO, call, prefix);
+			fail_then_cut(SIM_ENOSPC, call, prefix);
 		}
 }
 
 /* A promise that only the page cache has must not be built upon (state_file_settle). */
 TEST(unsynced_state_is_settled)
 {
-	struct witness *w = *state;
-	struct durable_state s, got;
-	struct state_position position = {0};
 	struct state_target target;
-	char error[STORE_ERROR_SIZE];
-	struct sim *sim = w->sim;
-	struct sim_inode *inode;
+	uint8_t *platter;
 
-	sim_reset(sim, 1);
-	sample_state(1, &s);
-	state_position_target(&position, &target);
-	assert_int_equal(state_file_write(&sim->io, &target, &s), 0);
-	state_position_done(&position, &target, 1, 0);
+	write_samples(1, 1);
 	/* generation 2 reaches the cache; its sync fails and leaves clean pages */
-	sample_state(2, &s);
 	state_position_target(&position, &target);
-	sim->fail_at = sim->calls + 4;
-	sim->fault = SIM_ENOSPC;
-	assert_int_equal(state_file_write(&sim->io, &target, &s), -ENOSPC);
-	inode = &sim->inode[sim_find(sim->cache, STATE_FILE)->inode];
-	memcpy(inode->platter + (size_t)target.slot * STATE_SLOT_BYTES,
-	       inode->platter + (size_t)(target.slot ^ 1U) * STATE_SLOT_BYTES, STATE_SLOT_BYTES);
+	sim_fail(sim, SYNC, SIM_ENOSPC);
+	assert_int_equal(write_sample(2), -ENOSPC);
+	platter = file_of(STATE_FILE)->platter;
+	memcpy(platter + (size_t)target.slot * STATE_SLOT_BYTES,
+	       platter + (size_t)(target.slot ^ 1U) * STATE_SLOT_BYTES, STATE_SLOT_BYTES);
 	/* the next agent reads it, settles, and is cut off in its first write */
-	assert_int_equal(state_file_load(&sim->io, &got, &position, error), 1);
-	assert_int_equal(got.generation, 2);
+	assert_int_equal(load_sample(), 2);
 	assert_int_equal(state_file_settle(&sim->io, &position), 0);
-	sample_state(3, &s);
-	state_position_target(&position, &target);
-	sim->fail_at = sim->calls + 4;
-	sim->fault = SIM_CRASH_BEFORE;
-	assert_int_equal(state_file_write(&sim->io, &target, &s), -EIO);
-	sim_power_cut(sim, SIM_CUT_PREFIX, 7);
-	sim->fail_at = 0;
-	assert_int_equal(state_file_load(&sim->io, &got, &position, error), 1);
-	assert_int_equal(got.generation, 2);
+	tear(3, 7);
+	assert_int_equal(load_sample(), 2);
 }
 
 /* Damage is not a power cut: any flipped bit of either slot stops the start. */
 TEST(damage_of_state_is_noticed)
 {
-	struct witness *w = *state;
-	struct sim *sim = w->sim;
 	struct durable_state s;
-	struct state_position position = {0};
-	struct state_target target;
-	char error[STORE_ERROR_SIZE];
-	struct sim_inode *inode;
+	uint8_t *file;
 
-	sim_reset(sim, 1);
-	for (uint64_t generation = 1; generation <= 3; generation++) {
-		sample_state(generation, &s);
-		state_position_target(&position, &target);
-		assert_int_equal(state_file_write(&sim->io, &target, &s), 0);
-		state_position_done(&position, &target, generation, 0);
-	}
-	inode = &sim->inode[sim_find(sim->cache, STATE_FILE)->inode];
+	write_samples(1, 3);
+	file = file_of(STATE_FILE)->cache;
 	for (unsigned int slot = 0; slot < STATE_SLOTS; slot++) {
 		struct slot_info info;
 
-		state_slot_inspect(inode->cache + (size_t)slot * STATE_SLOT_BYTES, &info);
+		state_slot_inspect(file + (size_t)slot * STATE_SLOT_BYTES, &info);
 		assert_int_equal(info.generation, slot == position.slot ? 3 : 2);
 		assert_int_equal(info.base, info.generation - 1);
 	}
 	for (unsigned int at = 0; at < STATE_FILE_BYTES; at += 131) {
-		char where[64];
-
-		inode->cache[at] ^= 0x01;
+		file[at] ^= 0x01;
 		error[0] = '\0';
 		assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
-		(void)snprintf(where, sizeof where, "slot %u, sector %u ", at / STATE_SLOT_BYTES,
-			       at % STATE_SLOT_BYTES / STATE_SECTOR_BYTES);
-		assert_non_null(strstr(error, where));
-		assert_non_null(strstr(error, "--reset-state"));
-		assert_non_null(strstr(error, "Do not delete it"));
+		assert_has(error, text_of("slot %u, sector %u ", at / STATE_SLOT_BYTES,
+					  at % STATE_SLOT_BYTES / STATE_SECTOR_BYTES));
+		assert_has(error, "Do not delete it");
 		/* not cut off, and with room for the directory before it */
-		assert_non_null(strstr(error, "('holdfastd --reset-state')"));
+		assert_has(error, "('holdfastd --reset-state')");
 		assert_true(strlen("/var/lib/holdfast: ") + strlen(error) < STORE_ERROR_SIZE);
-		inode->cache[at] ^= 0x01;
+		file[at] ^= 0x01;
 	}
 	/* a disk that lost a confirmed write: an old slot beside a torn newer one */
 	sample_state(9, &s);
-	state_encode(&s, 8, inode->cache);
-	memcpy(inode->cache + STATE_SECTOR_BYTES,
-	       inode->cache + STATE_SLOT_BYTES + STATE_SECTOR_BYTES, STATE_SECTOR_BYTES);
+	state_encode(&s, 8, file);
+	memcpy(file + STATE_SECTOR_BYTES, file + STATE_SLOT_BYTES + STATE_SECTOR_BYTES,
+	       STATE_SECTOR_BYTES);
 	sample_state(3, &s);
-	state_encode(&s, 2, inode->cache + STATE_SLOT_BYTES);
+	state_encode(&s, 2, file + STATE_SLOT_BYTES);
 	assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
-	assert_non_null(strstr(error, "generation 8 is lost"));
+	assert_has(error, "generation 8 is lost");
 	/* two states of one generation */
 	sample_state(4, &s);
-	state_encode(&s, 3, inode->cache);
+	state_encode(&s, 3, file);
 	s.incarnation++;
-	state_encode(&s, 3, inode->cache + STATE_SLOT_BYTES);
+	state_encode(&s, 3, file + STATE_SLOT_BYTES);
 	assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
 }
 
 /* A ring of `total` records in batches of `size`; all confirmed. */
-static void fill_ring(struct sim *sim, uint64_t total, uint32_t size)
+static void fill_ring(uint64_t total, uint32_t size)
 {
 	struct ring_batch batch = {.records = RING};
 
+	sim_reset(sim, 1);
 	assert_int_equal(ring_file_create(&sim->io, RING, NULL, 0), 0);
 	for (batch.first = 1; batch.first <= total; batch.first += size) {
 		batch.n = size;
@@ -496,19 +465,14 @@ static void fill_ring(struct sim *sim, uint64_t total, uint32_t size)
 TEST(damage_of_events_is_noticed)
 {
 	static const uint64_t totals[] = {50, 130, 300};
-	struct sim *sim = ((struct witness *)*state)->sim;
-	char error[STORE_ERROR_SIZE], where[64];
 
 	for (size_t i = 0; i < 3; i++) {
-		struct sim_inode *inode;
 		uint64_t confirmed = totals[i] - 5; /* as the last batch tells */
 		unsigned int refused = 0;
 
-		sim_reset(sim, 1);
-		fill_ring(sim, totals[i], 5);
-		inode = &sim->inode[sim_find(sim->cache, EVENTS_FILE)->inode];
+		fill_ring(totals[i], 5);
 		for (uint32_t place = 0; place < RING; place++) {
-			uint8_t *byte = inode->cache + RING_HEADER_BYTES +
+			uint8_t *byte = file_of(EVENTS_FILE)->cache + RING_HEADER_BYTES +
 					(size_t)place * EVENT_RECORD_BYTES + place;
 			uint64_t behind = (place + RING - confirmed % RING) % RING;
 			struct ring_image image;
@@ -524,9 +488,8 @@ TEST(damage_of_events_is_noticed)
 				continue;
 			}
 			assert_int_equal(r, -EBADMSG);
-			(void)snprintf(where, sizeof where, "record %u ", place);
-			assert_non_null(strstr(error, where));
-			assert_non_null(strstr(error, "Move it away"));
+			assert_has(error, text_of("record %u ", place));
+			assert_has(error, "Move it away");
 			refused++;
 		}
 		assert_int_equal(refused, RING - STORE_BATCH);
@@ -536,27 +499,20 @@ TEST(damage_of_events_is_noticed)
 /* Each byte of the last batch torn at each sector: the confirmed ones are all there. */
 TEST(batch_torn_at_each_sector)
 {
-	struct sim *sim = ((struct witness *)*state)->sim;
-	char error[STORE_ERROR_SIZE];
-
 	for (uint64_t total = 96; total <= 256; total += 32) {
 		for (unsigned int prefix = 0; prefix <= STORE_BATCH + 1; prefix++) {
 			struct ring_batch batch = {.records = RING, .first = total + 1};
 			struct ring_image image;
 
-			sim_reset(sim, prefix);
-			fill_ring(sim, total, 32);
+			fill_ring(total, 32);
 			for (batch.n = 0; batch.n < STORE_BATCH; batch.n++)
 				sample_record(batch.first + batch.n, &batch.items[batch.n]);
-			sim->fail_at = sim->calls + 5; /* open, size, two writes, sync */
-			sim->fault = SIM_CRASH_BEFORE;
-			if (total % RING + STORE_BATCH <= RING)
-				sim->fail_at--; /* it does not wrap round: one write */
+			/* open, size, one write or two if it wraps round, sync */
+			sim_fail(sim, total % RING + STORE_BATCH <= RING ? 4 : 5, SIM_CRASH_BEFORE);
 			assert_int_equal(ring_file_write(&sim->io, &batch), -EIO);
 			sim_power_cut(sim, SIM_CUT_PREFIX, prefix);
 			sim->fail_at = 0;
 			assert_int_equal(ring_file_load(&sim->io, &image, error), 1);
-			assert_in_range(image.last, total, total + STORE_BATCH);
 			assert_int_equal(image.last,
 					 total + (prefix > STORE_BATCH ? STORE_BATCH : prefix));
 			assert_int_equal(image.items[image.n - 1].number, image.last);
@@ -568,51 +524,24 @@ TEST(batch_torn_at_each_sector)
 
 TEST(damaged_ring_header)
 {
-	struct sim *sim = ((struct witness *)*state)->sim;
-	char error[STORE_ERROR_SIZE];
 	struct ring_image image;
-	struct sim_inode *inode;
 
-	sim_reset(sim, 1);
-	fill_ring(sim, 10, 5);
-	inode = &sim->inode[sim_find(sim->cache, EVENTS_FILE)->inode];
-	inode->cache[20] ^= 1;
+	fill_ring(10, 5);
+	file_of(EVENTS_FILE)->cache[20] ^= 1;
 	assert_int_equal(ring_file_load(&sim->io, &image, error), -EBADMSG);
-	assert_non_null(strstr(error, "header"));
-	inode->cache[20] ^= 1;
-	inode->cache_size -= 1;
+	assert_has(error, "header");
+	file_of(EVENTS_FILE)->cache[20] ^= 1;
+	file_of(EVENTS_FILE)->cache_size -= 1;
 	assert_int_equal(ring_file_load(&sim->io, &image, error), -EBADMSG);
-	inode->cache_size = 100;
+	file_of(EVENTS_FILE)->cache_size = 100;
 	assert_int_equal(ring_file_load(&sim->io, &image, error), -EBADMSG);
-	inode->cache_size = 0;
+	file_of(EVENTS_FILE)->cache_size = 0;
 	assert_int_equal(ring_file_load(&sim->io, &image, error), -EBADMSG);
-}
-
-static int set_up(void **state)
-{
-	struct witness *w = calloc(1, sizeof *w);
-
-	log_set_level(LOG_LEVEL_ERR); /* dropped torn records are told as warnings */
-	if (!w || !mkdtemp(directory))
-		return -1;
-	w->sim = sim_new();
-	*state = w;
-	return w->sim ? 0 : -1;
-}
-
-static int tear_down(void **state)
-{
-	struct witness *w = *state;
-	char path[64];
-
-	(void)snprintf(path, sizeof path, "%s/%s", directory, STORE_LOCK_FILE);
-	(void)unlink(path);
-	(void)munmap(w->sim, sizeof *w->sim);
-	free(w);
-	return rmdir(directory);
 }
 
 int main(void)
 {
-	return tests_run(set_up, tear_down);
+	log_set_level(LOG_LEVEL_ERR); /* dropped torn records are told as warnings */
+	sim = sim_new();
+	return tests_run(scratch_new, scratch_remove);
 }
