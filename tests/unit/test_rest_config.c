@@ -4,20 +4,14 @@
 
 #include "include/config_key.h"
 #include "rest/config.h"
-#include "tests/unit/test.h"
-#include "util/file.h"
+#include "tests/unit/support.h"
 #include "util/parse.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
-#include <string.h>
-#include <sys/stat.h>
 
 #define MANUAL	  "docs/man/holdfast-rest.conf.5"
 #define EXAMPLE	  "packaging/holdfast-rest.conf.example"
 #define TEN_NAMES "\"a\",\"b\",\"c\",\"d\",\"e\",\"f\",\"g\",\"h\",\"i\",\"j\""
-#define BIG	  (CONFIG_FILE_MAX + 1)
 
 /* What people see of `report`. */
 static char *written(const struct config_report *report, const char *name)
@@ -29,16 +23,27 @@ static char *written(const struct config_report *report, const char *name)
 	assert_non_null(out);
 	config_report_write(report, name, out);
 	fclose(out);
-	return text;
+	return lasting(text);
 }
 
-static int parse(const char *text, struct rest_config **ret, char **ret_said)
+/* Of a text about which nothing is to be said. */
+static struct rest_config *parse(const char *text)
 {
 	struct config_report report = {0};
-	int r = rest_config_parse(text, "t", &report, ret);
+	struct rest_config *config = NULL;
 
-	*ret_said = written(&report, "t");
-	return r;
+	if (rest_config_parse(text, "t", &report, &config) != 0 || report.n > 0)
+		fail_msg("%s: %s", text, written(&report, "t"));
+	return config;
+}
+
+static char *printed(const char *text)
+{
+	struct rest_config *config = parse(text);
+	char *shown = lasting(rest_config_print(config));
+
+	rest_config_free(config);
+	return shown;
 }
 
 TEST(good)
@@ -73,37 +78,17 @@ TEST(good)
 		{"connections = 4096 # the last line has no end", "connections = 4096;"},
 	};
 
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-		struct rest_config *config = NULL, *again = NULL;
-		char *said = NULL, *shown, *second;
-		int r = parse(cases[i].text, &config, &said);
-
-		if (r < 0 || *said)
-			fail_msg("%s: %d %s", cases[i].text, r, said);
-		free(said);
-		shown = rest_config_print(config);
-		if (!strstr(shown, cases[i].shown))
-			fail_msg("%s: shown as\n%s", cases[i].text, shown);
-		assert_int_equal(parse(shown, &again, &said), 0); /* it is a file itself */
-		second = rest_config_print(again);
-		assert_string_equal(shown, second);
-		rest_config_free(config);
-		rest_config_free(again);
-		free(said);
-		free(shown);
-		free(second);
+	EACH (c, cases) {
+		assert_has(printed(c->text), c->shown);
+		assert_string_equal(printed(printed(c->text)), printed(c->text)); /* it is a file */
 	}
 }
 
 TEST(fields)
 {
-	struct rest_config *c = NULL;
-	char *said = NULL;
+	struct rest_config *c = parse("scheme = \"http\"; api_version = \"1.2\";"
+				      "lockout_time = \"2s\"; operate_groups = [ \"a\", \"b\" ];");
 
-	assert_int_equal(parse("scheme = \"http\"; api_version = \"1.2\"; lockout_time = \"2s\"; "
-			       "operate_groups = [ \"a\", \"b\" ];",
-			       &c, &said),
-			 0);
 	assert_false(c->https);
 	assert_int_equal(c->api_version, 2);
 	assert_int_equal(c->port, 29009);
@@ -112,7 +97,6 @@ TEST(fields)
 	assert_string_equal(c->operate_groups[1], "b");
 	assert_null(c->operate_groups[2]);
 	rest_config_free(c);
-	free(said);
 }
 
 TEST(bad)
@@ -163,74 +147,45 @@ TEST(bad)
 		 "t: error: gateway: key is given without certificate: "},
 	};
 
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+	EACH (c, cases) {
+		struct config_report report = {0};
 		struct rest_config *config = NULL;
-		char *said = NULL;
-		int r = parse(cases[i].text, &config, &said);
+		int r = rest_config_parse(c->text, "t", &report, &config);
 
-		if (r != -EINVAL || config || !strstr(said, cases[i].said))
-			fail_msg("%s: %d, said: %s", cases[i].text, r, said);
-		free(said);
+		assert_has(written(&report, "t"), c->said);
+		assert_true(r == -EINVAL && !config);
 	}
 }
 
 /* ---- files ---- */
 
-static char path[] = "/tmp/rest-config-XXXXXX";
-
-static void put(const char *text, size_t n, mode_t mode)
-{
-	int fd = open(path, O_WRONLY | O_TRUNC);
-
-	assert_true(fd >= 0);
-	assert_int_equal(file_write_all(fd, text, n), 0);
-	assert_int_equal(fchmod(fd, mode), 0);
-	close(fd);
-}
-
-static int read_file(const char *name, char **ret_said)
+static void expect_file(const char *name, int result, const char *part)
 {
 	struct config_report report = {0};
 	struct rest_config *config = NULL;
 	int r = rest_config_read(name, &report, &config);
 
-	*ret_said = written(&report, name);
+	if (r != result || !strstr(written(&report, name), part) || (!*part && report.n > 0))
+		fail_msg("%s: %d, said: %s", name, r, written(&report, name));
 	rest_config_free(config);
-	return r;
 }
 
-static void expect_file(const char *name, int result, const char *part)
+TEST(files, scratch_new, scratch_remove)
 {
-	char *said = NULL;
-	int r = read_file(name, &said);
+	const char *path = in_scratch("conf");
 
-	if (r != result || !strstr(said, part) || (!*part && *said))
-		fail_msg("%s: %d, said: %s", name, r, said);
-	free(said);
-}
-
-TEST(files)
-{
-	int fd = mkstemp(path);
-	char *big = calloc(1, BIG);
-
-	assert_true(fd >= 0 && big);
-	close(fd);
-	put("port = 80;", 10, 0644);
-	expect_file(path, 0, "");
-	put("port = 80;", 10, 0664);
-	expect_file(path, -EPERM, "chmod go-w");
-	put("port = 0;", 9, 0644);
-	expect_file(path, -EINVAL, ":1: error: gateway: port = 0");
-	put("port = 80;\0x", 12, 0644);
-	expect_file(path, -EINVAL, "NUL");
-	memset(big, '\n', BIG);
-	put(big, BIG, 0644);
-	expect_file(path, -EINVAL, "is larger than 1048576 bytes");
-	assert_int_equal(unlink(path), 0);
 	expect_file(path, -ENOENT, "cannot read this file: No such file or directory");
 	expect_file("/tmp", -EISDIR, "cannot read this file: Is a directory");
-	free(big);
+	scratch_write("conf", "port = 80;", 0644);
+	expect_file(path, 0, "");
+	scratch_write("conf", "port = 80;", 0664);
+	expect_file(path, -EPERM, "chmod go-w");
+	scratch_write("conf", "port = 0;", 0644);
+	expect_file(path, -EINVAL, ":1: error: gateway: port = 0");
+	scratch_write_bytes("conf", "port = 80;\0x", 12, 0644);
+	expect_file(path, -EINVAL, "NUL");
+	scratch_write("conf", text_of("%*s", CONFIG_FILE_MAX + 1, ""), 0644);
+	expect_file(path, -EINVAL, "is larger than 1048576 bytes");
 }
 
 /* ---- the manual and the example ---- */
@@ -238,14 +193,8 @@ TEST(files)
 /* The file, with the escapes of manual pages replaced by what they show. */
 static char *load(const char *name)
 {
-	int fd = open(name, O_RDONLY);
-	char *text = NULL, *out;
-	size_t n;
+	char *text = content_of(name), *out = text;
 
-	assert_true(fd >= 0);
-	assert_int_equal(file_read_all(fd, 1 << 20, &text, &n), 0);
-	close(fd);
-	out = text;
 	for (const char *p = text; *p;) {
 		bool quote = strncmp(p, "\\(dq", 4) == 0, hyphen = strncmp(p, "\\-", 2) == 0;
 
@@ -256,111 +205,64 @@ static char *load(const char *name)
 	return text;
 }
 
-static void expect_in(const char *entry, const struct config_key *key, const char *text)
+/* What follows the first `begin` in `text`, up to `end`. */
+static char *between(const char *text, const char *begin, const char *end)
 {
-	if (!strstr(entry, text))
-		fail_msg("%s: the entry of \"%s\" does not say %s:\n%s", MANUAL, key->name, text,
-			 entry);
+	assert_has(text, begin);
+	text = strstr(text, begin) + strlen(begin);
+	assert_has(text, end);
+	return text_of("%.*s", (int)(strstr(text, end) - text), text);
 }
 
 static void expect_range(const char *entry, const struct config_key *key)
 {
-	char text[2 * DURATION_STRLEN + 16], min[DURATION_STRLEN], max[DURATION_STRLEN];
+	char min[DURATION_STRLEN], max[DURATION_STRLEN];
 
 	if (key->type == &config_type_duration)
-		snprintf(text, sizeof text, "\"%s\" to \"%s\"", format_duration(min, key->min),
-			 format_duration(max, key->max));
+		assert_has(entry, text_of("\"%s\" to \"%s\"", format_duration(min, key->min),
+					  format_duration(max, key->max)));
 	else if (key->type == &config_type_number32)
-		snprintf(text, sizeof text, "%" PRIu64 " to %" PRIu64, key->min, key->max);
+		assert_has(entry, text_of("%" PRIu64 " to %" PRIu64, key->min, key->max));
 	else if (key->type->kinds & KIND_LIST)
-		snprintf(text, sizeof text, "at most %" PRIu64 " ", key->max);
-	else
-		return;
-	expect_in(entry, key, text);
+		assert_has(entry, text_of("at most %" PRIu64 " ", key->max));
 }
 
 /* The value of a key that is not in the file, as it would stand there; "": none. */
-static char *default_of(const struct config_key *key)
+static const char *default_of(const struct config_key *key)
 {
-	struct rest_config *config = NULL;
-	char *text, *said, *value, line[64];
+	char *value = between(text_of("\n%s", printed("")), text_of("\n%s = ", key->name), ";");
 
-	assert_int_equal(parse("", &config, &said), 0);
-	text = rest_config_print(config);
-	snprintf(line, sizeof line, "\n%s = ", key->name);
-	value = strncmp(text, line + 1, strlen(line + 1)) == 0 ? text - 1 : strstr(text, line);
-	assert_non_null(value);
-	value += strlen(line);
-	value = strndup(value, strcspn(value, ";"));
-	if (strcmp(value, "\"\"") == 0)
-		*value = '\0';
-	rest_config_free(config);
-	free(text);
-	free(said);
-	return value;
-}
-
-static void expect_example(const char *start)
-{
-	struct rest_config *config = NULL;
-	char *text, *said = NULL;
-
-	assert_non_null(start);
-	start += strlen("\n.EX\n");
-	text = strndup(start, (size_t)(strstr(start, "\n.EE") - start));
-	assert_int_equal(parse(text, &config, &said), 0);
-	rest_config_free(config);
-	free(said);
-	free(text);
+	return strcmp(value, "\"\"") == 0 ? "" : value;
 }
 
 TEST(manual)
 {
-	char *page = load(MANUAL), head[64], text[160];
+	char *page = load(MANUAL);
 	size_t n = 0;
 
-	for (const struct config_key *key = rest_config_keys.keys; key->name; key++) {
-		char *start, *end, *entry, *fallback = default_of(key);
+	for (const struct config_key *key = rest_config_keys.keys; key->name; key++, n++) {
+		char *entry = between(page, text_of("\n.TP\n.B %s\n", key->name), "\n.");
 
-		snprintf(head, sizeof head, "\n.TP\n.B %s\n", key->name);
-		start = strstr(page, head);
-		if (!start)
-			fail_msg("%s does not describe \"%s\"", MANUAL, key->name);
-		start += strlen(head);
-		end = strstr(start, "\n.");
-		entry = strndup(start, end ? (size_t)(end - start) : strlen(start));
 		for (char *p = entry; *p; p++)
 			*p = *p == '\n' ? ' ' : *p;
 		expect_range(entry, key);
-		snprintf(text, sizeof text, "default %s", fallback);
-		if (*fallback)
-			expect_in(entry, key, text);
-		free(fallback);
-		free(entry);
+		if (*default_of(key))
+			assert_has(entry, text_of("default %s", default_of(key)));
 	}
-	for (char *p = strstr(page, "\n.SH KEYS\n"), *last = strstr(page, "\n.SH EXAMPLE");
-	     (p = strstr(p, "\n.TP\n.B ")) && p < last; p++)
-		n++;
-	for (const struct config_key *key = rest_config_keys.keys; key->name; key++)
+	for (char *p = between(page, "\n.SH KEYS", "\n.SH EXAMPLE"); (p = strstr(p, "\n.TP\n.B "));
+	     p++)
 		n--;
 	assert_int_equal(n, 0); /* no other key is described */
-	expect_example(strstr(page, "\n.EX\n"));
-	free(page);
+	rest_config_free(parse(between(page, "\n.EX\n", "\n.EE")));
 }
 
 /* Each key stands in the example with its default, in a comment. */
 TEST(example)
 {
-	char *text = load(EXAMPLE), line[200];
-
 	expect_file(EXAMPLE, 0, "");
 	for (const struct config_key *key = rest_config_keys.keys; key->name; key++) {
-		char *fallback = default_of(key);
+		const char *line = text_of("\n#%s = %s;", key->name, default_of(key));
 
-		snprintf(line, sizeof line, "\n#%s = %s;", key->name, fallback);
-		if (!strstr(text, *fallback ? line : key->name))
-			fail_msg("%s does not have the line %s", EXAMPLE, line);
-		free(fallback);
+		assert_has(content_of(EXAMPLE), *default_of(key) ? line : key->name);
 	}
-	free(text);
 }
