@@ -5,22 +5,14 @@
 #include "resource/systemd.h"
 #include "resource/types.h"
 #include "include/core.h"
-#include "tests/unit/test.h"
+#include "tests/unit/support.h"
 
-#include <errno.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <systemd/sd-bus.h>
-#include <time.h>
-#include <unistd.h>
 
-#define PATIENCE_US 20000000ULL
+#define UNIT	  "nginx.service"
+#define UNIT_PATH "/org/freedesktop/systemd1/unit/nginx_2eservice"
 
 /* An hour passes when a test says so. */
 static uint64_t ahead_s;
@@ -48,7 +40,6 @@ enum play {
 
 struct world {
 	sd_event *event;
-	char directory[64], path[96];
 	int listen_fd;
 	sd_event_source *listener;
 	sd_bus *server;
@@ -72,7 +63,7 @@ static void lost(const char *unit, const char *text, void *userdata)
 {
 	struct world *w = userdata;
 
-	assert_string_equal(unit, "nginx.service");
+	assert_string_equal(unit, UNIT);
 	w->lost++;
 	(void)snprintf(w->text, sizeof w->text, "%s", text);
 }
@@ -99,30 +90,37 @@ static bool holds(uint32_t process, char why[static EVENT_TEXT_SIZE], void *user
 
 /* ---- the manager ---- */
 
-static void job_removed(struct world *w, const char *unit, const char *result)
+/* As the bus would pass it on: the client cannot tell names apart, and trusts it. */
+static void send_signal(struct world *w, sd_bus_message *m)
 {
-	sd_bus_message *m = NULL;
-	char job[64];
-
-	(void)snprintf(job, sizeof job, "/org/freedesktop/systemd1/job/%u", w->jobs);
-	assert_true(sd_bus_message_new_signal(w->server, &m, "/org/freedesktop/systemd1",
-					      "org.freedesktop.systemd1.Manager",
-					      "JobRemoved") >= 0);
-	assert_true(sd_bus_message_append(m, "uoss", w->jobs, job, unit, result) >= 0);
-	/* as the bus would: the client cannot tell names apart, and trusts it */
 	assert_true(sd_bus_message_set_sender(m, ":1.0") >= 0);
 	assert_true(sd_bus_send(w->server, m, NULL) >= 0);
 	sd_bus_message_unref(m);
 }
 
+static const char *newest_job(const struct world *w)
+{
+	return text_of("/org/freedesktop/systemd1/job/%u", w->jobs);
+}
+
+static void job_removed(struct world *w, const char *result)
+{
+	sd_bus_message *m = NULL;
+
+	assert_true(sd_bus_message_new_signal(w->server, &m, "/org/freedesktop/systemd1",
+					      "org.freedesktop.systemd1.Manager",
+					      "JobRemoved") >= 0);
+	assert_true(sd_bus_message_append(m, "uoss", w->jobs, newest_job(w), UNIT, result) >= 0);
+	send_signal(w, m);
+}
+
 static int play_job(struct world *w, sd_bus_message *m, bool stop)
 {
-	char job[64];
 	const char *unit, *mode;
 	bool good = w->play == PLAY_GOOD || w->play == PLAY_EARLY;
 
 	assert_true(sd_bus_message_read(m, "ss", &unit, &mode) >= 0);
-	assert_string_equal(unit, "nginx.service");
+	assert_string_equal(unit, UNIT);
 	if (w->play == PLAY_UNKNOWN)
 		return sd_bus_reply_method_errorf(m, "org.freedesktop.systemd1.NoSuchUnit",
 						  "Unit %s not loaded.", unit);
@@ -136,73 +134,76 @@ static int play_job(struct world *w, sd_bus_message *m, bool stop)
 	good = good && !w->limited;
 	if (good)
 		w->state = stop ? "inactive" : "active";
-	(void)snprintf(job, sizeof job, "/org/freedesktop/systemd1/job/%u", w->jobs);
 	if (w->play == PLAY_EARLY)
-		job_removed(w, unit, "done");
-	assert_true(sd_bus_reply_method_return(m, "o", job) >= 0);
+		job_removed(w, "done");
+	assert_true(sd_bus_reply_method_return(m, "o", newest_job(w)) >= 0);
 	if (w->play == PLAY_FAILS)
 		w->state = stop ? "deactivating" : "failed";
 	if (w->play == PLAY_GOOD || w->play == PLAY_LIES)
-		job_removed(w, unit, "done");
+		job_removed(w, "done");
 	if (w->play == PLAY_FAILS)
-		job_removed(w, unit, "failed");
+		job_removed(w, "failed");
 	return 0;
 }
 
 #define PROGRAM "/sys/fs/bpf/run-holdfast"
 
+static void changes(struct world *w, const char *state)
+{
+	sd_bus_message *m = NULL;
+
+	w->state = state;
+	assert_true(sd_bus_message_new_signal(w->server, &m, UNIT_PATH,
+					      "org.freedesktop.DBus.Properties",
+					      "PropertiesChanged") >= 0);
+	assert_true(sd_bus_message_append(m, "sa{sv}as", "org.freedesktop.systemd1.Unit", 0, 0) >=
+		    0);
+	send_signal(w, m);
+}
+
 /* What the unit's own folder says. */
 static void read_files(struct world *w)
 {
-	char path[160], text[512] = "";
-	FILE *in;
+	bool named = strstr(scratch_read(UNIT ".d/50-holdfast.conf"),
+			    "\n[Service]\nIPIngressFilterPath=" PROGRAM
+			    "\nIPEgressFilterPath=" PROGRAM "\n");
 
-	(void)snprintf(path, sizeof path, "%s/nginx.service.d/50-holdfast.conf", w->directory);
-	in = fopen(path, "r");
-	if (in) {
-		text[fread(text, 1, sizeof text - 1, in)] = '\0';
-		(void)fclose(in);
-	}
 	w->reloads++;
-	w->program = !w->keeps && strstr(text, "\n[Service]\nIPIngressFilterPath=" PROGRAM
-					       "\nIPEgressFilterPath=" PROGRAM "\n")
-			     ? PROGRAM
-			     : NULL;
+	w->program = named && !w->keeps ? PROGRAM : NULL;
 }
 
-static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *error)
+#define is_call(m, member) sd_bus_message_is_method_call(m, NULL, member)
+
+static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct world *w = userdata;
 
-	(void)error;
-	if (sd_bus_message_is_method_call(m, NULL, "Hello"))
+	if (is_call(m, "Hello"))
 		return sd_bus_reply_method_return(m, "s", ":1.1");
-	if (sd_bus_message_is_method_call(m, NULL, "AddMatch") ||
-	    sd_bus_message_is_method_call(m, NULL, "RemoveMatch"))
+	if (is_call(m, "AddMatch") || is_call(m, "RemoveMatch"))
 		return sd_bus_reply_method_return(m, NULL);
-	if (sd_bus_message_is_method_call(m, NULL, "Subscribe")) {
+	if (is_call(m, "Subscribe")) {
 		w->subscribed++;
 		return sd_bus_reply_method_return(m, NULL);
 	}
-	if (sd_bus_message_is_method_call(m, NULL, "ResetFailedUnit"))
+	if (is_call(m, "ResetFailedUnit"))
 		w->limited = false;
-	if (sd_bus_message_is_method_call(m, NULL, "StartUnit"))
+	if (is_call(m, "StartUnit"))
 		return play_job(w, m, false);
-	if (sd_bus_message_is_method_call(m, NULL, "StopUnit"))
+	if (is_call(m, "StopUnit"))
 		return play_job(w, m, true);
-	if (sd_bus_message_is_method_call(m, NULL, "Cancel")) {
+	if (is_call(m, "Cancel")) {
 		w->cancelled++;
 		return sd_bus_reply_method_return(m, NULL);
 	}
-	if (sd_bus_message_is_method_call(m, NULL, "Reload")) {
+	if (is_call(m, "Reload")) {
 		read_files(w);
 		return sd_bus_reply_method_return(m, NULL);
 	}
-	if (sd_bus_message_is_method_call(m, NULL, "Get")) {
+	if (is_call(m, "Get")) {
 		const char *interface, *property;
 
-		assert_string_equal(sd_bus_message_get_path(m),
-				    "/org/freedesktop/systemd1/unit/nginx_2eservice");
+		assert_string_equal(sd_bus_message_get_path(m), UNIT_PATH);
 		assert_true(sd_bus_message_read(m, "ss", &interface, &property) >= 0);
 		if (strcmp(property, "MainPID") == 0)
 			return sd_bus_reply_method_return(m, "v", "u", 4711);
@@ -216,15 +217,13 @@ static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *error)
 	return 0;
 }
 
-static int on_connect(sd_event_source *source, int fd, uint32_t events, void *userdata)
+static int on_connect(sd_event_source *, int fd, uint32_t, void *userdata)
 {
 	struct world *w = userdata;
 	sd_id128_t id =
 		SD_ID128_MAKE(00, 11, 22, 33, 44, 55, 66, 77, 88, 99, aa, bb, cc, dd, ee, ff);
 	int peer = accept4(fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
-	(void)source;
-	(void)events;
 	assert_true(peer >= 0);
 	w->server = sd_bus_close_unref(w->server);
 	assert_true(sd_bus_new(&w->server) >= 0);
@@ -239,90 +238,104 @@ static int on_connect(sd_event_source *source, int fd, uint32_t events, void *us
 
 static int set_up(void **state)
 {
-	struct world *w = calloc(1, sizeof *w);
+	static struct world world;
+	struct world *w = *state = &world;
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
-	char where[128];
+	struct systemd_config config = {
+		.folder = scratch, .done = done, .lost = lost, .holds = holds, .userdata = w};
 
-	assert_non_null(w);
-	(void)snprintf(w->directory, sizeof w->directory, "/tmp/hf-systemd-XXXXXX");
-	assert_non_null(mkdtemp(w->directory));
-	(void)snprintf(w->path, sizeof w->path, "%s/bus", w->directory);
-	(void)snprintf(address.sun_path, sizeof address.sun_path, "%s", w->path);
+	*w = (struct world){.state = "inactive", .trigger = "web.path"};
+	scratch_new(state);
+	(void)strcpy(address.sun_path, in_scratch("bus"));
 	w->listen_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	assert_true(w->listen_fd >= 0);
 	assert_int_equal(bind(w->listen_fd, (struct sockaddr *)&address, sizeof address), 0);
 	assert_int_equal(listen(w->listen_fd, 4), 0);
-	(void)snprintf(where, sizeof where, "unix:path=%s", w->path);
-	assert_int_equal(setenv("DBUS_SYSTEM_BUS_ADDRESS", where, 1), 0);
+	setenv("DBUS_SYSTEM_BUS_ADDRESS", text_of("unix:path=%s", address.sun_path), 1);
 	assert_true(sd_event_new(&w->event) >= 0);
-	assert_true(sd_event_add_io(w->event, &w->listener, w->listen_fd, 1 /* EPOLLIN */,
-				    on_connect, w) >= 0);
-	assert_int_equal(systemd_new(&(struct systemd_config){.folder = w->directory,
-							      .event = w->event,
-							      .done = done,
-							      .lost = lost,
-							      .holds = holds,
-							      .userdata = w},
-				     &w->systemd),
-			 0);
-	w->state = "inactive";
-	w->trigger = "web.path";
-	*state = w;
-	return 0;
+	assert_true(sd_event_add_io(w->event, &w->listener, w->listen_fd, POLLIN, on_connect, w) >=
+		    0);
+	config.event = w->event;
+	return systemd_new(&config, &w->systemd);
 }
 
 static int tear_down(void **state)
 {
 	struct world *w = *state;
 
-	w->systemd = systemd_free(w->systemd);
+	systemd_free(w->systemd);
 	sd_event_source_disable_unref(w->listener);
 	if (w->server)
 		sd_bus_detach_event(w->server);
 	sd_bus_close_unref(w->server);
 	sd_event_unref(w->event);
 	(void)close(w->listen_fd);
-	(void)unlink(w->path);
-	(void)snprintf(w->text, sizeof w->text, "rm -rf %s", w->directory);
-	assert_int_equal(system(w->text), 0);
-	free(w);
-	return 0;
+	return scratch_remove(state);
+}
+
+#define UNIT_TEST(what) TEST_WITH(what, struct world *w, set_up, tear_down)
+
+static void turn(struct world *w, uint64_t within_ms)
+{
+	assert_true(sd_event_run(w->event, within_ms * USEC_PER_MSEC) >= 0);
+}
+
+/* Enough for what is on its way between the two. */
+static void run_turns(struct world *w)
+{
+	for (int i = 0; i < 20; i++)
+		turn(w, 5);
+}
+
+static void passes(struct world *w, const char *state)
+{
+	changes(w, state);
+	run_turns(w);
+}
+
+static void stays(struct world *w, const char *state, uint64_t ms)
+{
+	changes(w, state);
+	for (ha_time end = in_ms(ms); ha_time_before(clock_boot(), end);)
+		turn(w, 20);
 }
 
 /* Runs the loop until there are so many answers. */
 static void wait_for(struct world *w, unsigned int answers)
 {
-	uint64_t now, until;
-
-	assert_true(sd_event_now(w->event, CLOCK_BOOTTIME, &now) >= 0);
-	until = now + PATIENCE_US;
-	while (w->answers < answers) {
-		assert_true(sd_event_run(w->event, 100000) >= 0);
-		assert_true(sd_event_now(w->event, CLOCK_BOOTTIME, &now) >= 0);
-		assert_true(now < until);
-	}
+	UNTIL (w->answers >= answers)
+		turn(w, 100);
 	assert_int_equal(w->answers, answers);
 }
 
-static void run_until_job(struct world *w, unsigned int jobs)
+static void run(struct world *w, bool stop, uint8_t result)
 {
-	for (int i = 0; i < 1000 && w->jobs < jobs; i++)
-		assert_true(sd_event_run(w->event, 100000) >= 0);
-	for (int i = 0; i < 20; i++) /* the reply, too */
-		assert_true(sd_event_run(w->event, 1000) >= 0);
-	assert_int_equal(w->jobs, jobs);
+	unsigned int answers = w->answers;
+
+	assert_int_equal(systemd_run(w->systemd, 100 + answers, UNIT, stop), 0);
+	wait_for(w, answers + 1);
+	assert_int_equal(w->operation, 100 + answers);
+	assert_int_equal(w->result, result);
 }
 
-struct story {
-	enum play play;
-	bool stop;
-	uint8_t result;
-	const char *text; /* part of it */
-};
-
-TEST(every_outcome, set_up, tear_down)
+/* The manager has the first job, which never ends. */
+static void hang(struct world *w, uint32_t operation, bool stop)
 {
-	static const struct story stories[] = {
+	w->play = PLAY_HANGS;
+	assert_int_equal(systemd_run(w->systemd, operation, UNIT, stop), 0);
+	UNTIL (w->jobs > 0)
+		turn(w, 100);
+	run_turns(w); /* the reply, too */
+	assert_int_equal(w->jobs, 1);
+}
+
+UNIT_TEST(every_outcome)
+{
+	static const struct {
+		enum play play;
+		bool stop;
+		uint8_t result;
+		const char *text; /* part of it */
+	} stories[] = {
 		{PLAY_GOOD, false, RESOURCE_RESULT_OK, ""},
 		{PLAY_GOOD, true, RESOURCE_RESULT_OK, ""},
 		{PLAY_EARLY, false, RESOURCE_RESULT_OK, ""},
@@ -337,211 +350,124 @@ TEST(every_outcome, set_up, tear_down)
 		{PLAY_REFUSES, false, RESOURCE_RESULT_FAILED, "Access denied"},
 		{PLAY_REFUSES, true, RESOURCE_RESULT_FAILED, "Access denied"},
 	};
-	struct world *w = *state;
 
-	for (size_t i = 0; i < sizeof stories / sizeof *stories; i++) {
-		const struct story *s = &stories[i];
-
+	EACH (s, stories) {
 		w->play = s->play;
 		w->state = s->stop ? "active" : "inactive";
-		assert_int_equal(
-			systemd_run(w->systemd, (uint32_t)(i + 7), "nginx.service", s->stop), 0);
-		wait_for(w, (unsigned int)i + 1);
-		assert_int_equal(w->operation, i + 7);
-		assert_int_equal(w->result, s->result);
-		if (!strstr(w->text, s->text))
-			fail_msg("story %zu: \"%s\" does not contain \"%s\"", i, w->text, s->text);
+		run(w, s->stop, s->result);
+		assert_has(w->text, s->text);
 	}
 	assert_int_equal(w->subscribed, 1);
 }
 
 /* Its cause was mended, and somebody has it started; but right after it has failed systemd is the
  * one to know whether another try is of use. */
-TEST(start_after_failures, set_up, tear_down)
+UNIT_TEST(start_after_failures)
 {
-	struct world *w = *state;
-
-	w->play = PLAY_GOOD;
 	w->state = "failed";
 	w->limited = true;
-	systemd_watch(w->systemd, 5, "nginx.service");
-	for (int i = 0; i < 1000 && !w->lost; i++)
-		assert_true(sd_event_run(w->event, 100000) >= 0);
-	assert_int_equal(systemd_run(w->systemd, 1, "nginx.service", false), 0);
-	wait_for(w, 1);
-	assert_int_equal(w->result, RESOURCE_RESULT_FAILED);
+	systemd_watch(w->systemd, 5, UNIT);
+	UNTIL (w->lost)
+		turn(w, 100);
+	run(w, false, RESOURCE_RESULT_FAILED);
 	ahead_s += 2;
-	assert_int_equal(systemd_run(w->systemd, 2, "nginx.service", false), 0);
-	wait_for(w, 2);
-	assert_int_equal(w->result, RESOURCE_RESULT_OK);
+	run(w, false, RESOURCE_RESULT_OK);
 }
 
 /* Found running where it is to start, while it reads its configuration again. */
-TEST(start_while_it_reloads, set_up, tear_down)
+UNIT_TEST(start_while_it_reloads)
 {
-	struct world *w = *state;
-
 	w->play = PLAY_LIES;
 	w->state = "reloading";
-	assert_int_equal(systemd_run(w->systemd, 1, "nginx.service", false), 0);
-	wait_for(w, 1);
-	assert_int_equal(w->result, RESOURCE_RESULT_OK);
-	assert_int_equal(systemd_run(w->systemd, 2, "nginx.service", true), 0);
-	wait_for(w, 2);
-	assert_int_equal(w->result, RESOURCE_RESULT_FAILED);
+	run(w, false, RESOURCE_RESULT_OK);
+	run(w, true, RESOURCE_RESULT_FAILED);
 }
 
-TEST(kill_cancels_the_job, set_up, tear_down)
+UNIT_TEST(kill_cancels_the_job)
 {
-	struct world *w = *state;
-
-	w->play = PLAY_HANGS;
-	assert_int_equal(systemd_run(w->systemd, 9, "nginx.service", false), 0);
-	run_until_job(w, 1);
+	hang(w, 9, false);
 	assert_int_equal(w->answers, 0);
 	systemd_kill(w->systemd, 8); /* not one of ours */
 	assert_int_equal(w->answers, 0);
 	systemd_kill(w->systemd, 9);
 	assert_int_equal(w->answers, 1);
 	assert_int_equal(w->result, RESOURCE_RESULT_TIMEOUT);
-	for (int i = 0; i < 1000 && !w->cancelled; i++)
-		assert_true(sd_event_run(w->event, 100000) >= 0);
+	UNTIL (w->cancelled)
+		turn(w, 100);
 	assert_int_equal(w->cancelled, 1);
 	/* the late end of the job belongs to nobody any more */
-	job_removed(w, "nginx.service", "canceled");
+	job_removed(w, "canceled");
 	w->play = PLAY_GOOD;
-	assert_int_equal(systemd_run(w->systemd, 10, "nginx.service", true), 0);
-	wait_for(w, 2);
-	assert_int_equal(w->operation, 10);
-	assert_int_equal(w->result, RESOURCE_RESULT_OK);
+	run(w, true, RESOURCE_RESULT_OK);
 }
 
 /* A manager that goes away may have done it or not: never a success; and the next one is used. */
-TEST(lost_connection, set_up, tear_down)
+UNIT_TEST(lost_connection)
 {
-	struct world *w = *state;
-
-	w->play = PLAY_HANGS;
 	w->state = "active";
-	assert_int_equal(systemd_run(w->systemd, 1, "nginx.service", true), 0);
-	run_until_job(w, 1);
+	hang(w, 1, true);
 	w->play = PLAY_DIES;
-	assert_int_equal(systemd_run(w->systemd, 2, "nginx.service", true), 0);
+	assert_int_equal(systemd_run(w->systemd, 2, UNIT, true), 0);
 	wait_for(w, 2);
 	assert_int_equal(w->result, RESOURCE_RESULT_FAILED);
 	w->play = PLAY_GOOD;
-	assert_int_equal(systemd_run(w->systemd, 3, "nginx.service", true), 0);
-	wait_for(w, 3);
-	assert_int_equal(w->result, RESOURCE_RESULT_OK);
+	run(w, true, RESOURCE_RESULT_OK);
 	assert_int_equal(w->subscribed, 2);
 }
 
-TEST(no_bus, set_up, tear_down)
+UNIT_TEST(no_bus)
 {
-	struct world *w = *state;
-
 	assert_int_equal(setenv("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/nonexistent/bus", 1), 0);
-	assert_true(systemd_run(w->systemd, 1, "nginx.service", false) < 0);
+	assert_true(systemd_run(w->systemd, 1, UNIT, false) < 0);
 	assert_int_equal(w->answers, 0);
 }
 
-static void changes(struct world *w, const char *state)
-{
-	sd_bus_message *m = NULL;
-
-	w->state = state;
-	assert_true(sd_bus_message_new_signal(
-			    w->server, &m, "/org/freedesktop/systemd1/unit/nginx_2eservice",
-			    "org.freedesktop.DBus.Properties", "PropertiesChanged") >= 0);
-	assert_true(sd_bus_message_append(m, "sa{sv}as", "org.freedesktop.systemd1.Unit", 0, 0) >=
-		    0);
-	assert_true(sd_bus_message_set_sender(m, ":1.0") >= 0);
-	assert_true(sd_bus_send(w->server, m, NULL) >= 0);
-	sd_bus_message_unref(m);
-}
-
-static void run_for(struct world *w, uint64_t us)
-{
-	uint64_t now, until;
-
-	assert_true(sd_event_now(w->event, CLOCK_BOOTTIME, &now) >= 0);
-	for (until = now + us; now < until;
-	     assert_true(sd_event_now(w->event, CLOCK_BOOTTIME, &now) >= 0))
-		assert_true(sd_event_run(w->event, 20000) >= 0);
-}
-
 /* A unit that stops by itself is lost; one that is restarted, or stopped by order, is not. */
-TEST(watched, set_up, tear_down)
+UNIT_TEST(watched)
 {
-	struct world *w = *state;
-
-	w->play = PLAY_GOOD;
-	systemd_watch(w->systemd, 5, "nginx.service");
-	assert_int_equal(systemd_run(w->systemd, 1, "nginx.service", false), 0);
-	wait_for(w, 1);
-	changes(w, "inactive"); /* systemctl restart */
-	run_for(w, 100000);
-	changes(w, "activating");
-	run_for(w, 1000000);
-	changes(w, "active");
-	run_for(w, 1000000);
+	systemd_watch(w->systemd, 5, UNIT);
+	run(w, false, RESOURCE_RESULT_OK);
+	stays(w, "inactive", 100); /* systemctl restart */
+	stays(w, "activating", 1000);
+	stays(w, "active", 1000);
 	assert_int_equal(w->lost, 0);
 	changes(w, "failed");
-	for (int i = 0; i < 1000 && !w->lost; i++)
-		assert_true(sd_event_run(w->event, 100000) >= 0);
+	UNTIL (w->lost)
+		turn(w, 100);
 	assert_int_equal(w->lost, 1);
 	assert_string_equal(w->text, "nginx.service is failed");
 	systemd_unwatch(w->systemd, 5);
-	changes(w, "inactive");
-	run_for(w, 1000000);
+	stays(w, "inactive", 1000);
 	assert_int_equal(w->lost, 1);
-}
-
-static void run_turns(struct world *w)
-{
-	for (int i = 0; i < 20; i++)
-		assert_true(sd_event_run(w->event, 5000) >= 0);
 }
 
 /* A unit that systemd restarts for ever, and that never runs for long, is lost; one that recovers
  * for as long is not. */
-TEST(restarted_for_ever, set_up, tear_down)
+UNIT_TEST(restarted_for_ever)
 {
-	struct world *w = *state;
-
-	w->play = PLAY_GOOD;
-	systemd_watch(w->systemd, 5, "nginx.service");
-	assert_int_equal(systemd_run(w->systemd, 1, "nginx.service", false), 0);
-	wait_for(w, 1);
+	systemd_watch(w->systemd, 5, UNIT);
+	run(w, false, RESOURCE_RESULT_OK);
 	w->detail = "start";
-	changes(w, "activating");
-	run_turns(w);
+	passes(w, "activating");
 	ahead_s = 3600;
-	changes(w, "activating");
-	run_turns(w);
-	changes(w, "active");
-	run_turns(w);
+	passes(w, "activating");
+	passes(w, "active");
 	w->detail = "auto-restart";
 	for (int i = 0; i < 3; i++) { /* it has run for an hour before each */
-		changes(w, "activating");
-		run_turns(w);
-		changes(w, "active");
-		run_turns(w);
+		passes(w, "activating");
+		passes(w, "active");
 		ahead_s += 3600;
 	}
 	assert_int_equal(w->lost, 0);
 	for (int i = 0; i < 4; i++) { /* it has run for a moment before each */
-		changes(w, "activating");
-		run_turns(w);
+		passes(w, "activating");
 		assert_int_equal(w->lost, i == 3);
 		ahead_s += 7;
-		changes(w, "active");
-		run_turns(w);
+		passes(w, "active");
 	}
 	assert_string_equal(w->text, "nginx.service is restarted by systemd again and again");
 	ahead_s += 3600;
-	changes(w, "activating"); /* and then systemd waits for long, and says nothing */
-	run_turns(w);
+	passes(w, "activating"); /* and then systemd waits for long, and says nothing */
 	assert_int_equal(w->lost, 1);
 	ahead_s += 21;
 	run_turns(w);
@@ -554,20 +480,16 @@ static void run_held(struct world *w, bool stop, uint8_t result, const char *tex
 {
 	unsigned int answers = w->answers;
 
-	assert_int_equal(systemd_run_held(w->systemd, 1, "nginx.service", stop, PROGRAM), 0);
+	assert_int_equal(systemd_run_held(w->systemd, 1, UNIT, stop, PROGRAM), 0);
 	wait_for(w, answers + 1);
 	assert_int_equal(w->result, result);
-	if (!strstr(w->text, text))
-		fail_msg("\"%s\" does not contain \"%s\"", w->text, text);
+	assert_has(w->text, text);
 }
 
 /* Systemd reads its files once, at best when the agent starts. */
-TEST(held, set_up, tear_down)
+UNIT_TEST(held)
 {
-	struct world *w = *state;
-
-	w->play = PLAY_GOOD;
-	assert_int_equal(systemd_look_held(w->systemd, 7, "nginx.service", PROGRAM), 0);
+	assert_int_equal(systemd_look_held(w->systemd, 7, UNIT, PROGRAM), 0);
 	wait_for(w, 1);
 	assert_int_equal(w->result, RESOURCE_RESULT_FAILED);
 	assert_string_equal(w->text, "nginx.service is inactive");
@@ -583,11 +505,8 @@ TEST(held, set_up, tear_down)
 	assert_int_equal(w->reloads, 2);
 }
 
-TEST(cannot_be_held, set_up, tear_down)
+UNIT_TEST(cannot_be_held)
 {
-	struct world *w = *state;
-
-	w->play = PLAY_GOOD;
 	w->trigger = "nginx.socket";
 	run_held(w, false, RESOURCE_RESULT_FAILED, "its sockets are those of nginx.socket");
 	w->trigger = "web.path";
@@ -601,13 +520,10 @@ TEST(cannot_be_held, set_up, tear_down)
 }
 
 /* Somebody mounts something while it runs. */
-TEST(held_no_more, set_up, tear_down)
+UNIT_TEST(held_no_more)
 {
-	struct world *w = *state;
-
-	w->play = PLAY_GOOD;
 	run_held(w, false, RESOURCE_RESULT_OK, "");
-	systemd_watch(w->systemd, 5, "nginx.service");
+	systemd_watch(w->systemd, 5, UNIT);
 	systemd_watch_held(w->systemd, 5);
 	for (unsigned int i = 0; i < 3; i++) {
 		unsigned int looked = w->looked;
@@ -615,15 +531,15 @@ TEST(held_no_more, set_up, tear_down)
 		assert_int_equal(w->lost, 0);
 		w->loose = i == 2 ? "it can write to /mnt (nfs4)" : NULL;
 		ahead_s += 30;
-		for (int k = 0; k < 1000 && w->looked == looked; k++)
-			assert_true(sd_event_run(w->event, 100000) >= 0);
+		UNTIL (w->looked > looked)
+			turn(w, 100);
 	}
 	run_turns(w);
-	assert_int_equal(w->lost,
-			 0); /* one that is just being restarted is not held for a moment */
+	/* one that is just being restarted is not held for a moment */
+	assert_int_equal(w->lost, 0);
 	ahead_s += 3;
-	for (int k = 0; k < 1000 && !w->lost; k++)
-		assert_true(sd_event_run(w->event, 100000) >= 0);
+	UNTIL (w->lost)
+		turn(w, 100);
 	assert_int_equal(w->lost, 1);
 	assert_string_equal(w->text, "not isolated: it can write to /mnt (nfs4)");
 }
@@ -647,14 +563,13 @@ TEST(shared_mounts)
 		{" - ", NULL},
 	};
 
-	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+	EACH (c, cases) {
 		const char *where = NULL, *type = NULL;
-		char line[128];
 
-		(void)snprintf(line, sizeof line, "%s\n", cases[i].line);
-		assert_int_equal(mounts_line_is_shared(line, &where, &type), !!cases[i].where);
-		if (cases[i].where)
-			assert_string_equal(where, cases[i].where);
+		assert_int_equal(mounts_line_is_shared(text_of("%s\n", c->line), &where, &type),
+				 !!c->where);
+		if (c->where)
+			assert_string_equal(where, c->where);
 	}
 }
 
@@ -665,66 +580,53 @@ static void post(const struct core_event *event, void *userdata)
 	((struct world *)userdata)->lost += event->type == CORE_EVENT_RESOURCE_LOST;
 }
 
-static void turn(void *userdata)
+static void count_turn(void *userdata)
 {
 	((struct world *)userdata)->answers++;
 }
 
-static void describe(uint16_t resource, struct exec_context *context, void *userdata)
+static void describe(uint16_t, struct exec_context *, void *)
 {
-	(void)resource;
-	(void)context;
-	(void)userdata;
 }
 
 /* What was watched for a resource that has gone says nothing of the one that has its place. */
-TEST(another_configuration, set_up, tear_down)
+UNIT_TEST(another_configuration)
 {
 	static const struct resource_type *const types[] = {&resource_systemd, &resource_exec,
 							    NULL};
-	struct world *w = *state;
 	struct {
 		char *unit;
 		bool isolated;
-	} own = {(char[]){"nginx.service"}, false};
-	struct config *before = calloc(1, sizeof *before), *after = calloc(1, sizeof *after);
+	} own = {(char[]){UNIT}, false};
+	static struct config before, after;
 	struct resources *resources = NULL;
 	const struct resource_host host = {.types = types,
-					   .config = before,
+					   .config = &before,
 					   .event = w->event,
 					   .userdata = w,
 					   .post = post,
-					   .turn = turn,
+					   .turn = count_turn,
 					   .describe = describe};
 
-	assert_true(before && after);
-	before->n_groups = after->n_groups = before->n_resources = after->n_resources = 1;
-	before->resources[0] =
+	before.n_groups = after.n_groups = before.n_resources = after.n_resources = 1;
+	before.resources[0] =
 		(struct resource_config){.name = "web", .type = &resource_systemd, .own = &own};
-	after->resources[0] = (struct resource_config){.name = "db", .type = &resource_exec};
-	assert_int_equal(resources_new(&host, w->directory, &resources), 0);
+	after.resources[0] = (struct resource_config){.name = "db", .type = &resource_exec};
+	assert_int_equal(resources_new(&host, scratch, &resources), 0);
 	w->state = "active";
 	resources_look(resources, 0);
 	wait_for(w, 1);
-	resources_reload(resources, after);
-	changes(w, "inactive");
-	run_for(w, 1000000);
+	resources_reload(resources, &after);
+	stays(w, "inactive", 1000);
 	assert_int_equal(w->lost, 0);
 	(void)resources_free(resources);
-	(void)snprintf(w->text, sizeof w->text, "%s/held", w->directory);
-	assert_int_equal(rmdir(w->text), 0);
-	free(before);
-	free(after);
+	assert_int_equal(rmdir(in_scratch("held")), 0);
 }
 
 /* Freed with a job in progress: nothing is answered, nothing is leaked. */
-TEST(free_in_progress, set_up, tear_down)
+UNIT_TEST(free_in_progress)
 {
-	struct world *w = *state;
-
-	w->play = PLAY_HANGS;
-	assert_int_equal(systemd_run(w->systemd, 1, "nginx.service", false), 0);
-	run_until_job(w, 1);
+	hang(w, 1, false);
 	w->systemd = systemd_free(w->systemd);
 	assert_int_equal(w->answers, 0);
 }
