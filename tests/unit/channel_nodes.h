@@ -8,24 +8,10 @@
  */
 
 #include "ctl/channel/internal.h"
-#include "tests/unit/test.h"
-#include "util/clock.h"
+#include "tests/unit/support.h"
 
-#include <arpa/inet.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <grp.h>
-#include <netinet/in.h>
-#include <poll.h>
-#include <signal.h>
-#include <stdarg.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/wait.h>
 
 #define GENEROUS_US 30000000ULL
 #define NOBODY	    65534
@@ -37,53 +23,47 @@ struct test_node {
 	int control; /* settings go in here */
 };
 
-struct test_world {
-	char directory[64];
-	char log[96];
+static struct {
 	uint16_t port;
 	int taken; /* a descriptor that no node may hold */
 	struct test_node node[TEST_NODES];
-};
+} world;
+
+static struct test_node *const node1 = &world.node[0], *const node2 = &world.node[1];
 
 /* ---- the agent ---- */
 
-static void agent_echo(struct ctl_call *call, json_t *parameters, void *userdata)
+static void agent_echo(struct ctl_call *call, json_t *parameters, void *)
 {
-	(void)userdata;
 	ctl_reply(call, json_incref(parameters));
 }
 
-static void agent_who(struct ctl_call *call, json_t *parameters, void *userdata)
+static void agent_who(struct ctl_call *call, json_t *, void *userdata)
 {
 	const char *origin = ctl_call_origin(call);
 
-	(void)parameters;
 	ctl_reply(call, json_pack("{s:s, s:s, s:i, s:i}", "me", (const char *)userdata, "origin",
 				  origin ? origin : "", "uid", (int)ctl_call_uid(call), "pid",
 				  (int)ctl_call_pid(call)));
 }
 
-static void agent_count(struct ctl_call *call, json_t *parameters, void *userdata)
+static void agent_count(struct ctl_call *call, json_t *parameters, void *)
 {
 	json_int_t n = json_integer_value(json_object_get(parameters, "n"));
 
-	(void)userdata;
 	for (json_int_t i = 1; i < n; i++)
 		if (!ctl_reply_more(call, json_pack("{s:I}", "i", i)))
 			break;
 	ctl_reply(call, json_pack("{s:I}", "i", n));
 }
 
-static void agent_hold(struct ctl_call *call, json_t *parameters, void *userdata)
+/* Never answered; the server frees the call when the client goes. */
+static void agent_hold(struct ctl_call *, json_t *, void *)
 {
-	(void)call; /* never answered; the server frees it when the client goes */
-	(void)parameters;
-	(void)userdata;
 }
 
-static void agent_gone(struct ctl_call *call, void *userdata)
+static void agent_gone(struct ctl_call *, void *userdata)
 {
-	(void)call;
 	log_notice("a caller of %s has gone", (const char *)userdata);
 }
 
@@ -122,18 +102,18 @@ static _Noreturn void run_agent(const struct channel_settings *s, int ready)
 /* ---- nodes ---- */
 
 /* In a new process: it logs to the file, and does not hold what ends the other channels. */
-static void become_node(const struct test_world *w)
+static void become_node(void)
 {
-	int fd = open(w->log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	int fd = open(in_scratch("log"), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 
 	if (fd < 0 || dup2(fd, STDERR_FILENO) < 0)
 		_exit(1);
 	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (w->taken > 0)
-		(void)close(w->taken);
+	if (world.taken > 0)
+		(void)close(world.taken);
 	for (int i = 0; i < TEST_NODES; i++)
-		if (w->node[i].control > 0)
-			(void)close(w->node[i].control);
+		if (world.node[i].control > 0)
+			(void)close(world.node[i].control);
 }
 
 static void send_settings(const struct test_node *node)
@@ -142,26 +122,24 @@ static void send_settings(const struct test_node *node)
 			 sizeof node->settings);
 }
 
-static void start_node(struct test_world *w, struct test_node *node)
+static void start_node(struct test_node *node)
 {
 	int ready[2], control[2];
 	char c;
 
 	assert_int_equal(pipe(ready), 0);
-	node->agent = fork();
-	assert_true(node->agent >= 0);
+	node->agent = forked();
 	if (node->agent == 0) {
-		become_node(w);
+		become_node();
 		run_agent(&node->settings, ready[1]);
 	}
 	assert_int_equal(read(ready[0], &c, 1), 1);
 	(void)close(ready[0]);
 	(void)close(ready[1]);
 	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, control), 0);
-	node->channel = fork();
-	assert_true(node->channel >= 0);
+	node->channel = forked();
 	if (node->channel == 0) {
-		become_node(w);
+		become_node();
 		(void)signal(SIGPIPE, SIG_IGN);
 		(void)close(control[0]);
 		exit(channel_run(control[1])); /* with exit(): leaks are looked for */
@@ -171,30 +149,22 @@ static void start_node(struct test_world *w, struct test_node *node)
 	send_settings(node);
 }
 
+static void kill_agent(struct test_node *node)
+{
+	if (node->agent > 0)
+		kill_child(node->agent);
+	node->agent = 0;
+}
+
 /* The channel ends with the socket that its settings came from, and ends well. */
 static void stop_node(struct test_node *node)
 {
-	int status = -1;
-
-	if (node->channel > 0) {
+	if (node->control > 0)
 		(void)close(node->control);
-		node->control = 0;
-		assert_int_equal(waitpid(node->channel, &status, 0), node->channel);
-		assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 0);
-	}
-	if (node->agent > 0) {
-		(void)kill(node->agent, SIGKILL);
-		assert_int_equal(waitpid(node->agent, NULL, 0), node->agent);
-	}
-	node->channel = node->agent = 0;
-}
-
-static void set_address(struct channel_settings *s, int node, int link, const char *text)
-{
-	struct sockaddr_in *in = (struct sockaddr_in *)&s->node[node].link[link];
-
-	*in = (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(1)};
-	assert_int_equal(inet_pton(AF_INET, text, &in->sin_addr), 1);
+	if (node->channel > 0)
+		assert_int_equal(exit_of(node->channel), 0);
+	node->channel = node->control = 0;
+	kill_agent(node);
 }
 
 static void set_secret(struct channel_settings *s, unsigned int at, uint8_t fill)
@@ -210,146 +180,105 @@ static void set_secret(struct channel_settings *s, unsigned int at, uint8_t fill
 /* A port that is free on the whole of 127/8 now. */
 static uint16_t free_port(void)
 {
-	struct sockaddr_in in = {.sin_family = AF_INET};
-	socklen_t n = sizeof in;
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	int fd = socket_at(SOCK_STREAM, "0.0.0.0", 0);
+	struct sockaddr_in in = {};
 
-	assert_int_equal(bind(fd, (struct sockaddr *)&in, sizeof in), 0);
-	assert_int_equal(getsockname(fd, (struct sockaddr *)&in, &n), 0);
+	assert_int_equal(getsockname(fd, (struct sockaddr *)&in, &(socklen_t){sizeof in}), 0);
 	(void)close(fd);
 	return ntohs(in.sin_port);
 }
 
 /* Node i is "node<i+1>" at 127.5.0.<i+1>, and with a second link 127.5.1.<i+1>. */
-static void fill_settings(struct test_world *w, int self, uint8_t n_links)
+static void fill_settings(int self, uint8_t n_links)
 {
-	struct channel_settings *s = &w->node[self].settings;
-	char text[32], path[CHANNEL_PATH_SIZE];
+	struct channel_settings *s = &world.node[self].settings;
 
 	*s = (struct channel_settings){.size = sizeof *s,
 				       .cluster = "demo",
 				       .self = (uint8_t)self,
 				       .n_nodes = TEST_NODES,
 				       .n_links = n_links,
-				       .port = w->port,
+				       .port = world.port,
 				       .group = {"", "nogroup", "root", ""}};
-	(void)snprintf(path, sizeof path, "%s/%d/agent.sock", w->directory, self + 1);
-	memcpy(s->agent_socket, path, sizeof path);
+	(void)strcpy(s->agent_socket, text_of("%s/%d/agent.sock", scratch, self + 1));
 	for (int i = 0; i < TEST_NODES; i++) {
 		(void)snprintf(s->node[i].name, NAME_SIZE, "node%d", i + 1);
-		for (int k = 0; k < n_links; k++) {
-			(void)snprintf(text, sizeof text, "127.5.%d.%d", k, i + 1);
-			set_address(s, i, k, text);
-		}
+		for (int k = 0; k < n_links; k++)
+			s->node[i].link[k] = endpoint(text_of("127.5.%d.%d", k, i + 1), 1);
 	}
 	set_secret(s, 0, 1);
 }
 
-static void world_new(struct test_world *w, uint8_t n_links)
+static void world_new(uint8_t n_links)
 {
-	char folder[128];
-
-	*w = (struct test_world){.port = free_port()};
-	(void)snprintf(w->directory, sizeof w->directory, "/tmp/test_channel.XXXXXX");
-	assert_non_null(mkdtemp(w->directory));
-	assert_int_equal(chmod(w->directory, 0755), 0);
-	(void)snprintf(w->log, sizeof w->log, "%s/log", w->directory);
+	(void)signal(SIGPIPE, SIG_IGN);
+	memset(&world, 0, sizeof world);
+	world.port = free_port();
+	scratch_new(NULL);
+	assert_int_equal(chmod(scratch, 0755), 0);
 	for (int i = 0; i < TEST_NODES; i++) {
-		(void)snprintf(folder, sizeof folder, "%s/%d", w->directory, i + 1);
-		assert_int_equal(mkdir(folder, 0755), 0);
-		fill_settings(w, i, n_links);
+		assert_int_equal(mkdir(text_of("%s/%d", scratch, i + 1), 0755), 0);
+		fill_settings(i, n_links);
 	}
 }
 
-static void world_done(struct test_world *w)
+static int world_done(void **state)
 {
-	char folder[128], file[160];
-
-	for (int i = 0; i < TEST_NODES; i++) {
-		stop_node(&w->node[i]);
-		(void)snprintf(folder, sizeof folder, "%s/%d", w->directory, i + 1);
-		(void)snprintf(file, sizeof file, "%s/agent.sock", folder);
-		(void)unlink(file);
-		assert_int_equal(rmdir(folder), 0); /* its own socket the channel has removed */
+	EACH (node, world.node) {
+		stop_node(node);
+		(void)unlink(node->settings.agent_socket);
 	}
-	(void)unlink(w->log);
-	assert_int_equal(rmdir(w->directory), 0);
+	shell("rmdir %s/[0-9]", scratch); /* its own socket each channel has removed */
+	return scratch_remove(state);
 }
 
 /* ---- what was logged ---- */
 
-static char *read_log(const struct test_world *w)
+static unsigned int log_count(const char *what)
 {
-	FILE *f = fopen(w->log, "r");
-	char *text = calloc(1, 1 << 20);
-
-	assert_non_null(text);
-	if (f) {
-		text[fread(text, 1, (1 << 20) - 1, f)] = '\0';
-		(void)fclose(f);
-	}
-	return text;
-}
-
-static unsigned int log_count(const struct test_world *w, const char *what)
-{
-	char *text = read_log(w);
 	unsigned int n = 0;
 
-	for (const char *s = text; (s = strstr(s, what)); s++)
+	for (const char *s = scratch_read("log"); (s = strstr(s, what)); s++)
 		n++;
-	free(text);
 	return n;
 }
 
-static void wait_for_log(const struct test_world *w, const char *what)
+static void wait_for_log(const char *what)
 {
-	ha_time end = ha_time_add(clock_boot(), GENEROUS_US);
-	char *text;
-
-	while (log_count(w, what) == 0 && ha_time_before(clock_boot(), end))
-		(void)poll(NULL, 0, 20);
-	if (log_count(w, what) > 0)
-		return;
-	text = read_log(w);
-	print_error("no \"%s\" in the log:\n%s\n", what, text);
-	free(text);
-	fail();
+	for (ha_time end = in_ms(PATIENCE_MS);
+	     !log_count(what) && ha_time_before(clock_boot(), end);)
+		(void)usleep(10000);
+	assert_has(scratch_read("log"), what);
 }
 
 /* ---- calls ---- */
 
-/* Connects through the channel of `from` to `name`; waits until its channel listens. */
-static int connect_host(const struct test_node *from, const char *name, char *error,
-			struct ctl_client **ret)
-{
-	ha_time end = ha_time_add(clock_boot(), GENEROUS_US);
-	int r;
+static char why_not[CTL_HOST_ERROR_SIZE]; /* of the newest connect_host() */
 
-	do {
-		error[0] = '\0';
-		r = ctl_client_connect_host(from->settings.agent_socket, name, error, ret);
-		if (r == -ENOENT || r == -ECONNREFUSED)
-			(void)poll(NULL, 0, 10);
-	} while ((r == -ENOENT || r == -ECONNREFUSED) && ha_time_before(clock_boot(), end));
+/* Connects through the channel of `from` to `name`; waits until its channel listens. */
+static int connect_host(const struct test_node *from, const char *name, struct ctl_client **ret)
+{
+	int r = -ENOENT;
+
+	UNTIL (r != -ENOENT && r != -ECONNREFUSED) {
+		why_not[0] = '\0';
+		r = ctl_client_connect_host(from->settings.agent_socket, name, why_not, ret);
+		if (r < 0)
+			(void)usleep(1000);
+	}
 	return r;
 }
 
 /* Until the channels of both have started, and have taken in their settings. */
 static struct ctl_client *reach(const struct test_node *from, const char *name)
 {
-	ha_time end = ha_time_add(clock_boot(), GENEROUS_US);
-	char error[CTL_HOST_ERROR_SIZE];
 	struct ctl_client *client = NULL;
-	int r;
 
-	while ((r = connect_host(from, name, error, &client)) == -EREMOTEIO &&
-	       (strstr(error, "Connection refused") || strstr(error, "does not accept our key")) &&
-	       ha_time_before(clock_boot(), end))
-		(void)poll(NULL, 0, 20);
-	if (r < 0)
-		print_error("%s: %s\n", strerror(-r), error);
-	assert_int_equal(r, 0);
+	UNTIL (connect_host(from, name, &client) == 0) {
+		if (!strstr(why_not, "Connection refused"))
+			assert_has(why_not, "does not accept our key");
+		(void)usleep(20000);
+	}
 	return client;
 }
 
@@ -363,5 +292,39 @@ static json_t *call(struct ctl_client *client, const char *method, json_t *param
 	assert_int_equal(r, 0);
 	return reply;
 }
+
+/* A connection that node1's channel carries to `name`, for what no client would send. */
+static int carried_to(const char *name)
+{
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	struct sockaddr_un path;
+	char answer[4] = "";
+
+	assert_int_equal(ctl_peer_path(node1->settings.agent_socket, &path), 0);
+	assert_int_equal(connect(fd, (struct sockaddr *)&path, sizeof path), 0);
+	assert_true(dprintf(fd, "%s\n", name) > 0);
+	assert_int_equal(recv(fd, answer, 3, MSG_WAITALL), 3);
+	assert_string_equal(answer, "ok\n");
+	return fd;
+}
+
+static void expect_alive(void)
+{
+	struct ctl_client *client = reach(node1, "node2");
+
+	json_decref(call(client, "io.test.Echo", NULL));
+	ctl_client_free(client);
+}
+
+static int two_nodes(void **)
+{
+	world_new(1);
+	start_node(node1);
+	start_node(node2);
+	ctl_client_free(reach(node1, "node2"));
+	return 0;
+}
+
+#define CHANNEL_TEST(what) TEST(what, two_nodes, world_done)
 
 #endif
