@@ -22,13 +22,11 @@
 #define FRAME_INCARNATION 0x0a0b0c0d00000007ULL /* ours */
 #define FRAME_PEER	  0x0102030400000009ULL /* incarnation of each peer */
 #define FRAME_BYTES	  512
-#define FRAME_KEYS                                                                  \
-	{                                                                           \
-		{0x0706050403020100ULL, 0x0f0e0d0c0b0a0908ULL, 0xaabbccdd, 1},      \
-		{                                                                   \
-			0x1716151413121110ULL, 0x1f1e1d1c1b1a1918ULL, 0x01020304, 1 \
-		}                                                                   \
-	}
+
+static const struct kernel_key frame_keys[] = {
+	{0x0706050403020100ULL, 0x0f0e0d0c0b0a0908ULL, 0xaabbccdd, 1},
+	{0x1716151413121110ULL, 0x1f1e1d1c1b1a1918ULL, 0x01020304, 1},
+};
 
 struct frame {
 	uint8_t bytes[FRAME_BYTES];
@@ -75,8 +73,6 @@ static inline void frame_address(uint8_t ret[16], uint8_t node, uint8_t link)
 
 static inline void frame_state(struct kernel_state *s)
 {
-	static const struct kernel_key keys[] = FRAME_KEYS;
-
 	memset(s, 0, sizeof(*s));
 	s->abi = KERNEL_ABI;
 	s->bytes = sizeof(*s);
@@ -86,7 +82,7 @@ static inline void frame_state(struct kernel_state *s)
 	s->port = FRAME_PORT;
 	s->votes_self = 1;
 	s->votes_total = 4;
-	memcpy(s->key, keys, sizeof(keys));
+	memcpy(s->key, frame_keys, sizeof(frame_keys));
 	s->incarnation = FRAME_INCARNATION;
 	for (uint8_t k = 0; k < 2; k++) {
 		frame_address(s->address[k], 0, k);
@@ -193,18 +189,27 @@ static inline uint8_t *frame_payload(struct frame *f)
 	return f->bytes + f->transport + 8;
 }
 
+/* The headers of IP and UDP for a probe; the sum of UDP is 0. */
+static inline void frame_udp(struct frame *f, const uint8_t source[16],
+			     const uint8_t destination[16], uint16_t port)
+{
+	frame_ip(f, source, destination, 17, 8 + KERNEL_PROBE_BYTES);
+	put16(f->bytes + f->transport, port);
+	put16(f->bytes + f->transport + 2, port);
+	put16(f->bytes + f->transport + 4, 8 + KERNEL_PROBE_BYTES);
+}
+
 /* Signs with the key that the datagram names; a MAC of zeros if there is none. */
 static inline void frame_sign(struct frame *f)
 {
-	static const struct kernel_key keys[] = FRAME_KEYS;
 	uint8_t *p = frame_payload(f);
 	__u64 words[KERNEL_SIGNED_BYTES / 8], mac[2] = {};
 
 	memcpy(words, p, sizeof(words));
 	for (size_t i = 0; i < KERNEL_KEYS_MAX; i++) {
-		const __u64 key[2] = {keys[i].k0, keys[i].k1};
+		const __u64 key[2] = {frame_keys[i].k0, frame_keys[i].k1};
 
-		if (keys[i].id == get_be(p + 16, 4))
+		if (frame_keys[i].id == get_be(p + 16, 4))
 			siphash_128(words, KERNEL_SIGNED_BYTES / 8, key, mac);
 	}
 	memcpy(p + KERNEL_SIGNED_BYTES, mac, sizeof(mac));
@@ -235,32 +240,30 @@ enum {
 };
 
 /* A signed probe of node `from` by `link`, which is IPv4 for 0 and IPv6 for 1. */
-static inline void frame_probe(struct frame *f, uint8_t from, uint8_t link, unsigned int tags,
-			       uint64_t stamp)
+static inline struct frame frame_probe(uint8_t from, uint8_t link, unsigned int tags,
+				       uint64_t stamp)
 {
-	static const struct kernel_key keys[] = FRAME_KEYS;
 	uint8_t source[16], destination[16], *p;
+	struct frame probe, *f = &probe;
 
 	frame_address(source, from, link);
 	frame_address(destination, 0, link);
 	frame_ethernet(f, link ? 0x86dd : 0x0800, tags);
-	frame_ip(f, source, destination, 17, 8 + KERNEL_PROBE_BYTES);
-	put16(f->bytes + f->transport, FRAME_PORT);
-	put16(f->bytes + f->transport + 2, FRAME_PORT);
-	put16(f->bytes + f->transport + 4, 8 + KERNEL_PROBE_BYTES);
+	frame_udp(f, source, destination, FRAME_PORT);
 	p = frame_payload(f);
 	put32(p, KERNEL_MAGIC);
 	p[AT_VERSION] = KERNEL_VERSION;
 	p[AT_TYPE] = KERNEL_PROBE;
 	p[AT_FROM] = from;
 	put64(p + AT_CLUSTER, FRAME_CLUSTER);
-	put32(p + AT_KEY, keys[0].id);
+	put32(p + AT_KEY, frame_keys[0].id);
 	p[AT_LINK] = link;
 	put64(p + AT_INCARNATION, FRAME_PEER);
 	put64(p + AT_STAMP, stamp);
 	put64(p + AT_TO_INCARNATION, FRAME_INCARNATION);
 	frame_sign(f);
 	frame_sums(f, false);
+	return probe;
 }
 
 #endif

@@ -12,9 +12,10 @@
 #include "hb/kernel.h"
 #include "tests/unit/hb_probe.h"
 
+#include <bpf/bpf.h>
+#include <bpf/libbpf.h>
 #include <linux/if_arp.h>
-#include <signal.h>
-#include <sys/wait.h>
+#include <linux/pkt_cls.h>
 
 #define KW_PORT	   17410
 #define KW_NODES   3
@@ -22,10 +23,13 @@
 #define KW_INC	   1000 /* incarnation of node 0 */
 #define KW_PEER	   7	/* of its peers */
 #define KW_CLUSTER 77
+#define LONG_US	   (600 * USEC_PER_SEC)
 
 struct kernel_world {
 	struct world *w;
 	struct hb_kernel *kernel;
+	struct hb_kernel_config config; /* of the next agent */
+	char error[HB_ERROR_SIZE];
 	struct hb_keys hb_keys;
 	struct hb_probe_keys keys;
 	int ours[KW_LINKS];	      /* the sockets of an agent here */
@@ -33,64 +37,37 @@ struct kernel_world {
 	uint64_t stamp;
 };
 
-static inline struct sockaddr_storage kw_address(unsigned int node, unsigned int link)
+static inline const char *kw_ip(unsigned int node, unsigned int link)
 {
-	struct sockaddr_storage storage = {};
-	struct sockaddr_in *v4 = (struct sockaddr_in *)&storage;
-	struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)&storage;
-	char text[32];
+	static const char *const ips[KW_NODES][KW_LINKS] = {
+		{"10.0.0.1", "fd00::1"}, {"10.0.0.2", "fd00::2"}, {"10.0.0.3", "fd00::3"}};
 
-	if (link == 0) {
-		v4->sin_family = AF_INET;
-		v4->sin_port = htons(KW_PORT);
-		snprintf(text, sizeof text, "10.0.0.%u", node + 1);
-		assert_int_equal(inet_pton(AF_INET, text, &v4->sin_addr), 1);
-	} else {
-		v6->sin6_family = AF_INET6;
-		v6->sin6_port = htons(KW_PORT);
-		snprintf(text, sizeof text, "fd00::%u", node + 1);
-		assert_int_equal(inet_pton(AF_INET6, text, &v6->sin6_addr), 1);
-	}
-	return storage;
+	return ips[node][link];
 }
 
 static inline int kw_socket(unsigned int node, unsigned int link)
 {
-	struct sockaddr_storage a = kw_address(node, link);
-	int fd = socket(a.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0), size = 1 << 22;
+	int fd = socket_at(SOCK_DGRAM, kw_ip(node, link), KW_PORT), size = 1 << 22;
 
-	assert_true(fd >= 0);
 	assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof size), 0);
-	assert_int_equal(bind(fd, (struct sockaddr *)&a,
-			      link == 0 ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6)),
-			 0);
 	return fd;
 }
 
-static inline struct hb_kernel_config kw_config(const struct kernel_world *k)
+static inline int kw_new(struct kernel_world *k)
 {
-	struct hb_kernel_config c = {.cluster_id = KW_CLUSTER,
-				     .self = 0,
-				     .n_nodes = KW_NODES,
-				     .n_links = KW_LINKS,
-				     .port = KW_PORT,
-				     .votes = {1, 1, 1},
-				     .keys = &k->hb_keys};
+	return hb_kernel_new(&k->config, &k->kernel, k->error);
+}
 
-	for (unsigned int n = 0; n < KW_NODES; n++)
-		for (unsigned int l = 0; l < KW_LINKS; l++)
-			c.address[n][l] = kw_address(n, l);
-	return c;
+static inline int kw_attach(struct kernel_world *k)
+{
+	return hb_kernel_attach(k->kernel, k->error);
 }
 
 /* A new agent: loads, attaches, begins. */
 static inline void kw_start(struct kernel_world *k, uint64_t incarnation)
 {
-	struct hb_kernel_config config = kw_config(k);
-	char error[HB_ERROR_SIZE] = "";
-
-	if (hb_kernel_new(&config, &k->kernel, error) < 0 || hb_kernel_attach(k->kernel, error) < 0)
-		fail_msg("%s", error);
+	if (kw_new(k) < 0 || kw_attach(k) < 0)
+		fail_msg("%s", k->error);
 	hb_kernel_begin(k->kernel, incarnation);
 }
 
@@ -99,9 +76,9 @@ static inline void kw_addresses(struct kernel_world *k, const char *here, const 
 {
 	shell("ip addr add 10.0.0.1/24 dev %s && ip addr add fd00::1/64 dev %s nodad", here, here);
 	shell_there(k->w,
-		    "ip addr add 10.0.0.2/24 dev %s && ip addr add fd00::2/64 dev %s nodad &&"
-		    "ip addr add 10.0.0.3/24 dev %s && ip addr add fd00::3/64 dev %s nodad",
-		    there, there, there, there);
+		    "for n in 2 3; do ip addr add 10.0.0.$n/24 dev %s &&"
+		    "ip addr add fd00::$n/64 dev %s nodad || exit; done",
+		    there, there);
 }
 
 static inline void kw_open_ours(struct kernel_world *k)
@@ -131,30 +108,38 @@ static inline void kw_open_peers(struct kernel_world *k)
 static inline int kw_setup_bare(void **state)
 {
 	static struct kernel_world world;
-	struct kernel_world *k = &world;
-	char text[64], error[HB_ERROR_SIZE];
+	struct kernel_world *k = *state = &world;
+	char text[64];
 
 	*k = (struct kernel_world){.ours = {-1, -1}, .peer = {{-1, -1}, {-1, -1}, {-1, -1}}};
-	if (world_setup((void **)&k->w) < 0)
-		return -1;
+	k->config = (struct hb_kernel_config){.cluster_id = KW_CLUSTER,
+					      .n_nodes = KW_NODES,
+					      .n_links = KW_LINKS,
+					      .port = KW_PORT,
+					      .votes = {1, 1, 1},
+					      .keys = &k->hb_keys};
+	for (unsigned int n = 0; n < KW_NODES; n++)
+		for (unsigned int l = 0; l < KW_LINKS; l++)
+			k->config.address[n][l] = endpoint(kw_ip(n, l), KW_PORT);
 	memset(text, '1', sizeof text);
-	assert_int_equal(hb_keys_parse(text, sizeof text, &k->hb_keys, error), 0);
+	assert_int_equal(hb_keys_parse(text, sizeof text, &k->hb_keys, k->error), 0);
 	hb_probe_keys_derive(&k->hb_keys, &k->keys);
-	*state = k;
-	return 0;
+	return world_setup((void **)&k->w);
+}
+
+/* All nodes are up, on these interfaces. */
+static inline void kw_begin(struct kernel_world *k, const char *here, const char *there)
+{
+	kw_addresses(k, here, there);
+	kw_open_ours(k);
+	kw_open_peers(k);
+	kw_start(k, KW_INC);
 }
 
 static inline int kw_setup(void **state)
 {
-	struct kernel_world *k;
-
-	if (kw_setup_bare(state) < 0)
-		return -1;
-	k = *state;
-	kw_addresses(k, "left", "right");
-	kw_open_ours(k);
-	kw_open_peers(k);
-	kw_start(k, KW_INC);
+	kw_setup_bare(state);
+	kw_begin(*state, "left", "right");
 	return 0;
 }
 
@@ -172,23 +157,36 @@ static inline int kw_teardown(void **state)
 	return world_teardown((void **)&k->w);
 }
 
+#define KERNEL_TEST(what) TEST_WITH(what, struct kernel_world *k, kw_setup, kw_teardown)
+#define BARE_TEST(what)	  TEST_WITH(what, struct kernel_world *k, kw_setup_bare, kw_teardown)
+
 static inline uint64_t kw_count(const struct kernel_world *k, enum kernel_count what)
 {
 	return hb_kernel_count(k->kernel, what);
 }
 
-/* What node 1 or 2 asks if it is told nothing else. */
-static inline struct probe kw_probe(struct kernel_world *k)
+/* ---- probes ---- */
+
+static inline ha_time kw_stamp(struct kernel_world *k)
 {
 	uint64_t now = clock_boot().us;
 
 	k->stamp = now > k->stamp ? now : k->stamp + 1;
-	return (struct probe){.incarnation = KW_PEER,
-			      .stamp = {k->stamp},
-			      .lease_epoch = 3,
-			      .installed = 3,
-			      .to_incarnation = KW_INC};
+	return (ha_time){k->stamp};
 }
+
+/* What node 1 or 2 asks, but for the fields that follow: PROBE(k, .outside = true). */
+#pragma GCC diagnostic ignored "-Woverride-init"
+#define PROBE(k, ...)                              \
+	(&(struct probe){.incarnation = KW_PEER,   \
+			 .stamp = kw_stamp(k),     \
+			 .lease_epoch = 3,         \
+			 .installed = 3,           \
+			 .to_incarnation = KW_INC, \
+			 __VA_ARGS__})
+
+/* The answer to such a probe of node 1 by link 0. */
+#define ASK(k, ...) kw_ask(k, 1, 0, PROBE(k, __VA_ARGS__))
 
 static inline struct hb_probe_route kw_route(unsigned int node, unsigned int link)
 {
@@ -196,14 +194,18 @@ static inline struct hb_probe_route kw_route(unsigned int node, unsigned int lin
 		.cluster_id = KW_CLUSTER, .from = (uint8_t)node, .to = 0, .link = (uint8_t)link};
 }
 
+/* The next probe of node 1, as it goes by `link`. */
+static inline void kw_encode(struct kernel_world *k, unsigned int link, uint8_t ret[HB_PROBE_BYTES])
+{
+	struct hb_probe_route route = kw_route(1, link);
+
+	hb_probe_encode(&route, PROBE(k), &k->keys, ret);
+}
+
 static inline void kw_put(struct kernel_world *k, unsigned int node, unsigned int link,
 			  const void *data, size_t n)
 {
-	struct sockaddr_storage to = kw_address(0, link);
-	ssize_t sent = sendto(k->peer[node][link], data, n, 0, (struct sockaddr *)&to,
-			      link == 0 ? sizeof(struct sockaddr_in) : sizeof(struct sockaddr_in6));
-
-	assert_int_equal(sent, (ssize_t)n);
+	assert_true(sent_to(k->peer[node][link], kw_ip(0, link), KW_PORT, data, n));
 }
 
 static inline void kw_send(struct kernel_world *k, unsigned int node, unsigned int link,
@@ -221,20 +223,17 @@ static inline bool kw_receive(struct kernel_world *k, unsigned int node, unsigne
 			      struct probe_answer *ret)
 {
 	struct hb_probe_route route = kw_route(node, link);
-	struct pollfd p = {.fd = k->peer[node][link], .events = POLLIN};
 	uint8_t data[HB_PROBE_BYTES + 1];
-	struct sockaddr_storage from = {}, want = kw_address(0, link);
+	struct hb_datagram datagram = {data, HB_PROBE_BYTES};
+	struct sockaddr_storage from = {};
 	socklen_t size = sizeof from;
-	ssize_t n;
+	int fd = k->peer[node][link];
 
-	if (poll(&p, 1, ms) != 1)
+	if (!readable(fd, ms))
 		return false;
-	n = recvfrom(p.fd, data, sizeof data, 0, (struct sockaddr *)&from, &size);
-	assert_int_equal(n, HB_PROBE_BYTES);
-	assert_memory_equal(&from, &want, 8); /* family, port, and of IPv4 the address */
-	assert_int_equal(
-		hb_probe_decode(&(struct hb_datagram){data, (size_t)n}, &route, &k->keys, ret),
-		HB_OK);
+	assert_int_equal(recvfrom(fd, data, sizeof data, 0, (void *)&from, &size), HB_PROBE_BYTES);
+	assert_memory_equal(&from, &k->config.address[0][link], size);
+	assert_int_equal(hb_probe_decode(&datagram, &route, &k->keys, ret), HB_OK);
 	return true;
 }
 
@@ -257,25 +256,108 @@ static inline struct probe_answer kw_ask(struct kernel_world *k, unsigned int no
 	return answer;
 }
 
-static inline struct probe_answer kw_ask_plain(struct kernel_world *k, unsigned int node,
-					       unsigned int link)
+static inline void kw_ask_both(struct kernel_world *k)
 {
-	struct probe probe = kw_probe(k);
-
-	return kw_ask(k, node, link, &probe);
+	for (unsigned int link = 0; link < KW_LINKS; link++)
+		kw_ask(k, 1, link, PROBE(k));
 }
 
-/*
- * That nothing came of what node 1 sent by `link` before: what comes next is the answer to a plain
- * probe. A veth keeps the order.
- */
-static inline void kw_no_answer(struct kernel_world *k, unsigned int link)
+/* Nothing came of what node 1 sent by link 0 before: what comes next is the answer to a plain
+ * probe. A veth keeps the order. */
+static inline void kw_no_answer(struct kernel_world *k)
 {
-	struct probe_answer answer;
-
-	(void)kw_ask_plain(k, 1, link);
-	assert_false(kw_receive(k, 1, link, 0, &answer));
+	ASK(k);
+	assert_false(readable(k->peer[1][0], 0));
 }
+
+/* ---- floating IPs under lease ---- */
+
+/* What the agent reads of its lease. */
+static inline struct hb_kernel_lease kw_lease(struct kernel_world *k)
+{
+	struct hb_kernel_lease lease;
+
+	hb_kernel_read(k->kernel, clock_boot(), &lease);
+	return lease;
+}
+
+/* The kernel grants node 1 leases of `lease_us` from epoch `excluded` on; 0 us: it grants none.
+ * Returns when it did so last. */
+static inline ha_time kw_delegate(struct kernel_world *k, uint64_t lease_us, uint64_t excluded)
+{
+	struct delegation d = {.lease_us = lease_us,
+			       .incarnation[1] = lease_us ? KW_PEER : 0,
+			       .excluded[1] = excluded};
+	ha_time granted_at[NODES_MAX];
+
+	hb_kernel_delegate(k->kernel, &d, granted_at);
+	return granted_at[1];
+}
+
+static inline int kw_protect(struct hb_kernel *kernel, const char *ip)
+{
+	return hb_kernel_protect(kernel, ip_of(ip).family, ip_of(ip).bytes);
+}
+
+/* As the agent does: protected first, then added. */
+static inline void add_fip(struct kernel_world *k, const char *interface, const char *ip)
+{
+	assert_int_equal(kw_protect(k->kernel, ip), 0);
+	add_address(interface, ip);
+}
+
+static inline void add_fips(struct kernel_world *k)
+{
+	add_fip(k, "left", V4);
+	add_fip(k, "left", V6);
+}
+
+/* Whether the host of `namespace` gets an answer. It waits for long only if one is `expected`. */
+static inline bool pings(struct kernel_world *k, int namespace, const char *ip, bool expected)
+{
+	bool answered;
+
+	enter(namespace);
+	answered = succeeds("ping -c 1 -W %s %s >/dev/null 2>&1", expected ? "20" : "0.3", ip);
+	enter(k->w->here);
+	return answered;
+}
+
+/* Of the other host; `known`: it need not ask for the hardware address. */
+static inline void check_ping(struct kernel_world *k, const char *ip, bool known, bool answered)
+{
+	shell_there(k->w, "ip neigh flush dev right nud all");
+	if (known)
+		shell_there(k->w, "ip neigh replace %s lladdr " LEFT_MAC " dev right nud permanent",
+			    ip);
+	if (pings(k, k->w->there, ip, answered) != answered)
+		fail_msg("%s, %sknown, is %sanswered", ip, known ? "" : "un",
+			 answered ? "not " : "");
+}
+
+/* Neither floating IP is answered. */
+static inline void check_dark(struct kernel_world *k)
+{
+	for (int known = 0; known < 2; known++) {
+		check_ping(k, V4, known, false);
+		check_ping(k, V6, known, false);
+	}
+}
+
+static inline void lease_for(struct kernel_world *k, uint64_t number, uint64_t us)
+{
+	hb_kernel_lease(k->kernel, number, us ? ha_time_add(clock_boot(), us) : HA_TIME_ZERO, 3, 3);
+}
+
+static inline void send_announcement(const char *ip)
+{
+	uint8_t data[PACKET_ND_SIZE];
+	int r = broadcast("left", data, announcement(data, ip, false));
+
+	assert_true(r == 0 || r == -ENOBUFS); /* what is dropped on its way out may be told so */
+}
+
+/* ---- where programs are attached ---- */
 
 /* Whether programs are at tcx; false: at tc, as on kernels without it. */
 static inline bool kw_tcx(void)
@@ -303,6 +385,43 @@ static inline void kw_take_away(const char *interface, const char *what)
 		assert_int_equal(kernel_hook_detach(&hook, NULL, error), 0);
 }
 
+static inline void kw_add_pair(const char *name)
+{
+	shell("ip link add %s type veth peer name %s-far", name, name);
+}
+
+/* The id of our program on that way of the interface; 0: none. */
+static inline int kw_program_at(const char *interface, bool egress)
+{
+	return kernel_hook_query(
+		&(struct kernel_hook){.index = (int)if_nametoindex(interface), .egress = egress});
+}
+
+/* A classifier of somebody else, which returns `verdict` for everything. */
+static inline int foreign_program(int verdict)
+{
+	const struct bpf_insn code[] = {
+		{.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = 0, .imm = verdict},
+		{.code = BPF_JMP | BPF_EXIT},
+	};
+	int fd = bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, "foreign", "GPL", code, 2, NULL);
+
+	assert_true(fd >= 0);
+	return fd;
+}
+
+/* Such a one as a filter of tc on `left`. */
+static inline void foreign_filter(bool egress, uint32_t handle, uint32_t priority, int verdict)
+{
+	LIBBPF_OPTS(bpf_tc_hook, hook, .ifindex = (int)if_nametoindex("left"),
+		    .attach_point = egress ? BPF_TC_EGRESS : BPF_TC_INGRESS);
+	LIBBPF_OPTS(bpf_tc_opts, opts, .handle = handle, .priority = priority,
+		    .prog_fd = foreign_program(verdict));
+
+	shell("tc qdisc show dev left | grep -q clsact || tc qdisc add dev left clsact");
+	assert_int_equal(bpf_tc_attach(&hook, &opts), 0);
+}
+
 /* Runs all tests with tcx, if this kernel has it, and as on one without. */
 static inline int kw_run_both(void)
 {
@@ -322,6 +441,18 @@ static inline bool kw_allowed(void)
 		return true;
 	fprintf(stderr, "SKIPPED: %s\n", error);
 	return false;
+}
+
+/* Announces both floating IPs. Returns how many such announcements the other host has seen. */
+static inline unsigned int announce(struct kernel_world *k)
+{
+	unsigned int before = count_announcements(k->w, "10.0.0.1");
+
+	send_announcement(V4);
+	send_announcement(V6);
+	send_announcement("10.0.0.1"); /* all before this have come when it has */
+	(void)await_announcement(k->w, "10.0.0.1", false, before);
+	return count_announcements(k->w, V4) + count_announcements(k->w, V6);
 }
 
 #endif

@@ -11,27 +11,21 @@
 #include "include/net.h"
 #include "net/netlink.h"
 #include "net/packet.h"
-#include "tests/unit/test.h"
-#include "util/clock.h"
+#include "tests/unit/support.h"
 
-#include <arpa/inet.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <net/if.h>
-#include <poll.h>
 #include <sched.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <sys/socket.h>
-#include <time.h>
 
-#define LEFT_MAC    "02:00:00:00:00:01"
-#define RIGHT_MAC   "02:00:00:00:00:02"
-#define PATIENCE_MS 60000 /* for what must happen: a loaded machine may be slow */
+#define LEFT_MAC  "02:00:00:00:00:01"
+#define RIGHT_MAC "02:00:00:00:00:02"
+
+/* Addresses for floating IPs, in the subnets of give_addresses(). */
+#define V4 "10.0.0.99"
+#define V6 "fd00::99"
+
+static const uint8_t left_mac[6] = {2, 0, 0, 0, 0, 1}, right_mac[6] = {2, 0, 0, 0, 0, 2};
 
 #define LOG_SIZE   4096
 #define TRACE_SIZE 4096
@@ -55,20 +49,6 @@ struct world {
 	struct seen_packet trace[TRACE_SIZE];
 	size_t trace_n;
 };
-
-__attribute__((format(printf, 1, 2))) static inline void shell(const char *format, ...)
-{
-	char command[1024];
-	va_list args;
-	int r;
-
-	va_start(args, format);
-	vsnprintf(command, sizeof(command), format, args);
-	va_end(args);
-	r = system(command);
-	if (r != 0)
-		fail_msg("exit %d of: %s", r, command);
-}
 
 static inline void enter(int namespace)
 {
@@ -111,6 +91,15 @@ static inline int sniffer_open(const char *interface)
 	return fd;
 }
 
+/* Lays the cable, whose ends are up. */
+static inline void connect_hosts(struct world *w)
+{
+	shell("ip link add left address " LEFT_MAC " type veth peer name right");
+	shell("ip link set right address " RIGHT_MAC " netns /proc/self/fd/%d", w->there);
+	shell("ip link set left up");
+	shell_there(w, "ip link set right up");
+}
+
 /* Links without addresses of IPv4; IPv6 has its link-local ones. */
 static inline int world_setup(void **state)
 {
@@ -119,15 +108,11 @@ static inline int world_setup(void **state)
 	assert_non_null(w);
 	w->there = namespace_new();
 	w->here = namespace_new();
-	shell("ip link add left address " LEFT_MAC " type veth peer name right");
-	shell("ip link set right address " RIGHT_MAC " netns /proc/self/fd/%d", w->there);
-	shell("ip link set left up");
+	connect_hosts(w);
 	enter(w->there);
-	shell("ip link set right up");
 	w->sniffer = sniffer_open("right");
 	enter(w->here);
-	for (int i = 0; system("ip -o link show dev left | grep -q LOWER_UP.*'state UP'"); i++)
-		assert_true(i < 500 && usleep(10000) == 0);
+	WAIT_FOR(succeeds("ip -o link show dev left | grep -q LOWER_UP.*'state UP'"));
 	assert_int_equal(net_new(&w->net), 0);
 	*state = w;
 	return 0;
@@ -163,25 +148,36 @@ static inline struct net_fip_config config_of(const char *ip)
 	return c;
 }
 
+/* The i-th of many in 10.0.0.0/16, from 10.0.1.0 on. */
+static inline const char *one_of_many(unsigned int i)
+{
+	return text_of("10.0.%u.%u", 1 + i / 256, i % 256);
+}
+
+static inline const char *cidr_of(const char *ip)
+{
+	return text_of("%s/%d", ip, strchr(ip, ':') ? 64 : 24);
+}
+
+/* An address that can be used at once. */
+static inline void add_address(const char *interface, const char *ip)
+{
+	shell("ip addr add %s dev %s %s", cidr_of(ip), interface, strchr(ip, ':') ? "nodad" : "");
+}
+
 /* The other host has it, and answers for it: the kernel joins the group in which an IPv6 address
  * is asked for (RFC 4291, 2.7.1) some time after `ip` has returned. */
-static inline void give_there(struct world *w, const char *cidr)
+static inline void give_there(struct world *w, const char *ip)
 {
-	char ip[INET6_ADDRSTRLEN + 1];
-	const uint8_t *b;
+	const struct net_fip_config c = config_of(ip);
+	const uint8_t *b = c.address.v6.s6_addr;
 
-	if (!strchr(cidr, ':')) {
-		shell_there(w, "ip addr add %s dev right", cidr);
-		return;
-	}
-	snprintf(ip, sizeof ip, "%.*s", (int)strcspn(cidr, "/"), cidr);
-	struct net_fip_config c = config_of(ip);
-	b = c.address.v6.s6_addr;
-	shell_there(w,
-		    "ip addr add %s dev right nodad && timeout 10 sh -c "
-		    "'until grep -q ff0200000000000000000001ff%02x%02x%02x /proc/net/igmp6;"
-		    " do sleep 0.01; done'",
-		    cidr, b[13], b[14], b[15]);
+	enter(w->there);
+	add_address("right", ip);
+	if (c.family == AF_INET6)
+		WAIT_FOR(succeeds("grep -q ff0200000000000000000001ff%02x%02x%02x /proc/net/igmp6",
+				  b[13], b[14], b[15]));
+	enter(w->here);
 }
 
 static inline struct net_ip ip_of(const char *ip)
@@ -279,7 +275,7 @@ static inline void turn(struct world *w, ha_time until)
 
 static inline void run_for(struct world *w, unsigned int ms)
 {
-	ha_time until = ha_time_add(clock_boot(), ms * USEC_PER_MSEC);
+	ha_time until = in_ms(ms);
 
 	take_events(w);
 	while (ha_time_before(clock_boot(), until))
@@ -310,7 +306,7 @@ static inline void print_log(const struct world *w)
 static inline const struct net_event *await(struct world *w, uint16_t fip, enum net_event_type type,
 					    unsigned int nth)
 {
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_MS * USEC_PER_MSEC);
+	ha_time until = in_ms(PATIENCE_MS);
 	const struct net_event *e;
 
 	take_events(w);
@@ -341,7 +337,6 @@ static inline const struct seen_packet *find_packet(const struct world *w, const
 /* The announcement that is expected of `ip`; `reply`: of IPv4 the other form. */
 static inline size_t announcement(uint8_t ret[PACKET_ND_SIZE], const char *ip, bool reply)
 {
-	static const uint8_t left_mac[6] = {2, 0, 0, 0, 0, 1};
 	struct net_ip address = ip_of(ip);
 
 	if (address.family == AF_INET6) {
@@ -367,7 +362,7 @@ static inline unsigned int count_announcements(const struct world *w, const char
 static inline const struct seen_packet *await_announcement(struct world *w, const char *ip,
 							   bool reply, unsigned int nth)
 {
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_MS * USEC_PER_MSEC);
+	ha_time until = in_ms(PATIENCE_MS);
 	const struct seen_packet *p;
 	uint8_t want[PACKET_ND_SIZE];
 	size_t size = announcement(want, ip, reply);
@@ -384,47 +379,65 @@ static inline const struct seen_packet *await_announcement(struct world *w, cons
 
 static inline bool is_there(const char *interface, const char *cidr)
 {
-	char command[256];
-
-	snprintf(command, sizeof(command), "ip -o addr show dev %s | grep -qF ' %s '", interface,
-		 cidr);
-	return system(command) == 0;
+	return succeeds("ip -o addr show dev %s | grep -qF ' %s '", interface, cidr);
 }
 
 /* A TCP connection from the other host to `ip`, where a listener waits. */
 static inline bool answers(struct world *w, const char *ip)
 {
-	struct net_fip_config c = config_of(ip);
-	struct sockaddr_in v4 = {
-		.sin_family = AF_INET, .sin_port = htons(7777), .sin_addr = c.address.v4};
-	struct sockaddr_in6 v6 = {
-		.sin6_family = AF_INET6, .sin6_port = htons(7777), .sin6_addr = c.address.v6};
-	const struct sockaddr *to =
-		c.family == AF_INET ? (struct sockaddr *)&v4 : (struct sockaddr *)&v6;
-	socklen_t size = c.family == AF_INET ? sizeof(v4) : sizeof(v6);
 	struct timeval limit = {.tv_sec = 2};
-	int listener, client, r;
+	int listener = listener_at(ip, 7777), client, r;
 
-	listener = socket(c.family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	assert_true(listener >= 0);
-	if (bind(listener, to, size) < 0 || listen(listener, 1) < 0) {
-		close(listener);
-		return false;
-	}
 	enter(w->there);
-	client = socket(c.family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	assert_int_equal(setsockopt(client, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)), 0);
-	r = connect(client, to, size);
+	client = socket(config_of(ip).family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	enter(w->here);
+	assert_int_equal(setsockopt(client, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)), 0);
+	r = connect_to(client, ip, 7777);
 	close(client);
 	close(listener);
 	return r == 0;
 }
 
+/* Sends ARP, or with PACKET_ND_SIZE bytes IPv6, to all. Returns 0 or -errno. */
+static inline int broadcast(const char *interface, const uint8_t *data, size_t n)
+{
+	struct sockaddr_ll to = {.sll_family = AF_PACKET,
+				 .sll_protocol =
+					 htons(n == PACKET_ND_SIZE ? ETH_P_IPV6 : ETH_P_ARP),
+				 .sll_ifindex = (int)if_nametoindex(interface),
+				 .sll_halen = 6,
+				 .sll_addr = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
+	int fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	int r = sendto(fd, data, n, 0, (struct sockaddr *)&to, sizeof to) < 0 ? -errno : 0;
+
+	close(fd);
+	return r;
+}
+
+static inline void broadcast_there(struct world *w, const uint8_t *data, size_t n)
+{
+	enter(w->there);
+	assert_int_equal(broadcast("right", data, n), 0);
+	enter(w->here);
+}
+
+/* A claim as the other host sends it when it takes the address. */
+static inline void claim_from_there(struct world *w, const char *text)
+{
+	struct net_ip ip = ip_of(text);
+	uint8_t packet[PACKET_ND_SIZE];
+
+	if (ip.family == AF_INET)
+		packet_build_arp(packet, PACKET_ARP_ANNOUNCE_REQUEST, &ip, right_mac);
+	else
+		packet_build_advertisement(packet, &ip, right_mac, false);
+	broadcast_there(w, packet, ip.family == AF_INET ? PACKET_ARP_SIZE : PACKET_ND_SIZE);
+}
+
 /* Runs the group, or says why not. */
 static inline bool netns_allowed(void)
 {
-	if (geteuid() == 0 && unshare(CLONE_NEWNET) == 0 && system("ip -V >/dev/null 2>&1") == 0)
+	if (geteuid() == 0 && unshare(CLONE_NEWNET) == 0 && succeeds("ip -V >/dev/null 2>&1"))
 		return true;
 	fprintf(stderr, "SKIPPED: needs root, network namespaces and iproute2\n");
 	return false;

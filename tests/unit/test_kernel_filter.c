@@ -1,244 +1,139 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The lease filter of the BPF programs, run by the kernel on frames (BPF_PROG_TEST_RUN). */
-#include "tests/unit/kernel_check.h"
+#include "tests/unit/kernel_rig.h"
 
 static const uint8_t fip_v4[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, [13] = 1, [15] = 200};
 static const uint8_t fip_v6[16] = {0xfd, [15] = 200};
 
-struct packet {
+enum kind {
+	TCP, /* these with IPv4 and with IPv6 */
+	FRAGMENT,
+	EMPTY,	 /* nothing behind the base header */
+	PASSING, /* to another's hardware address */
+	ARP_REQUEST,
+	ARP_REPLY,
+	ARP_ODD, /* link addresses of another kind: the others are elsewhere in the packet */
+	SOLICIT, /* neighbour discovery of IPv6 */
+	SOLICIT_CUT,
+	ADVERTISE,
+};
+
+/* NEAR, of IPv6, is in the class of FIP: no hint tells them apart, and the map decides. */
+enum who { NOBODY, FIP, PEER, OTHER, NEAR };
+
+static const struct packet {
 	const char *name;
 	enum rig_program program;
-	bool l3; /* also without a link-layer header */
-	void (*make)(struct frame *f, const uint8_t fip[16], const uint8_t peer[16]);
-	bool v6;
+	enum kind kind;
+	enum who sender, target;
 	bool dropped; /* without a lease */
+} packets[] = {
+	{"to it", RIG_INGRESS, TCP, PEER, FIP, true},
+	{"a fragment to it", RIG_INGRESS, FRAGMENT, PEER, FIP, true},
+	{"to it by way of another host", RIG_INGRESS, PASSING, PEER, FIP, false},
+	{"from it", RIG_EGRESS, TCP, FIP, PEER, true},
+	{"an empty one from it", RIG_EGRESS, EMPTY, FIP, PEER, true},
+	{"to it, out", RIG_EGRESS, TCP, PEER, FIP, false},
+	{"from it, in", RIG_INGRESS, TCP, FIP, PEER, false},
+	{"from another", RIG_EGRESS, TCP, OTHER, PEER, false},
+	{"to another", RIG_INGRESS, TCP, PEER, NEAR, false},
+	{"ARP request for it", RIG_INGRESS, ARP_REQUEST, PEER, FIP, true},
+	{"ARP reply of it", RIG_EGRESS, ARP_REPLY, FIP, PEER, true},
+	{"ARP reply of it, in", RIG_INGRESS, ARP_REPLY, FIP, PEER, false},
+	{"ARP request for it, out", RIG_EGRESS, ARP_REQUEST, PEER, FIP, false},
+	{"ARP announcement", RIG_EGRESS, ARP_REQUEST, FIP, FIP, true},
+	{"ARP announcement, in", RIG_INGRESS, ARP_REQUEST, FIP, FIP, false},
+	{"ARP probe of ours", RIG_EGRESS, ARP_REQUEST, NOBODY, FIP, false},
+	{"ARP probe of another", RIG_INGRESS, ARP_REQUEST, NOBODY, FIP, true},
+	{"ARP of another link layer", RIG_INGRESS, ARP_ODD, PEER, FIP, false},
+	{"solicitation", RIG_INGRESS, SOLICIT, PEER, FIP, true},
+	{"solicitation for another", RIG_INGRESS, SOLICIT, PEER, PEER, false},
+	{"solicitation cut off", RIG_INGRESS, SOLICIT_CUT, PEER, FIP, false},
+	{"solicitation of ours", RIG_EGRESS, SOLICIT, PEER, FIP, false},
+	{"probe of ours", RIG_EGRESS, SOLICIT, NOBODY, FIP, false},
+	{"probe of another", RIG_INGRESS, SOLICIT, NOBODY, FIP, true},
+	{"advertisement from another of our addresses", RIG_EGRESS, ADVERTISE, PEER, FIP, true},
+	{"advertisement, in", RIG_INGRESS, ADVERTISE, PEER, FIP, false},
 };
 
-static void make_to(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
+static void address_of(enum who who, bool v6, uint8_t ret[16])
 {
-	frame_ip(f, peer, fip, 6, 40);
+	memcpy(ret, v6 ? fip_v6 : fip_v4, 16);
+	if (who == NOBODY)
+		memset(ret, 0, 16);
+	if (who == PEER)
+		frame_address(ret, 1, v6);
+	if (who == OTHER || who == NEAR)
+		ret[who == NEAR && v6 ? 3 : 14] ^= 0x10;
 }
 
-static void make_from(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	frame_ip(f, fip, peer, 6, 40);
-}
-
-static void make_to_fragment(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	frame_ip(f, peer, fip, 17, 8);
-	if (!f->v6)
-		put16(f->bytes + f->network + 6, 100);
-	else
-		f->bytes[f->network + 6] = 44;
-}
-
-static void make_from_bare(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	frame_ip(f, fip, peer, 59, 0); /* nothing behind the base header */
-}
-
-static void make_other(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	uint8_t other[16];
-
-	memcpy(other, fip, 16);
-	other[14] ^= 0x10;
-	frame_ip(f, other, peer, 6, 40);
-}
-
-static void make_other_in(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	uint8_t other[16];
-
-	memcpy(other, fip, 16);
-	other[f->v6 ? 3 : 14] ^= 0x10; /* IPv6: of the same class, so that the map decides */
-	frame_ip(f, peer, other, 6, 40);
-}
-
-/* With another's hardware address. */
-static void make_to_passing(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	make_to(f, fip, peer);
-	f->bytes[0] = 2;
-}
-
-/* An ARP message; NULL: 0.0.0.0. */
-static void make_arp(struct frame *f, uint16_t operation, const uint8_t *sender,
-		     const uint8_t *target)
-{
-	uint8_t *arp;
-
-	put16(f->bytes + f->network - 2, 0x0806);
-	arp = f->bytes + f->network;
-	put64(arp, 0x0001080006040000ULL | operation);
-	memcpy(arp + 8, f->bytes + 6, 6);
-	if (sender)
-		memcpy(arp + 14, sender + 12, 4);
-	if (target)
-		memcpy(arp + 24, target + 12, 4);
-	f->n = f->network + 28;
-}
-
-static void make_arp_ask(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	make_arp(f, 1, peer, fip);
-}
-
-static void make_arp_tell(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	make_arp(f, 2, fip, peer);
-}
-
-static void make_arp_announce(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	(void)peer;
-	make_arp(f, 1, fip, fip);
-}
-
-static void make_arp_probe(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	(void)peer;
-	make_arp(f, 1, NULL, fip);
-}
-
-static void make_arp_odd(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	make_arp(f, 1, peer, fip);
-	f->bytes[f->network + 4] = 8; /* link addresses of another kind: elsewhere in the packet */
-}
-
-static void make_nd(struct frame *f, uint8_t type, const uint8_t *sender, const uint8_t *target)
+static struct frame make(const struct packet *p, bool v6, unsigned int tags)
 {
 	static const uint8_t group[16] = {0xff, 2, [11] = 1, 0xff, [15] = 200};
-	static const uint8_t none[16];
-	uint8_t *icmp;
+	uint8_t sender[16], target[16];
+	struct frame f;
 
-	frame_ip(f, sender ? sender : none, group, 58, 24);
-	icmp = f->bytes + f->transport;
-	icmp[0] = type;
-	memcpy(icmp + 8, target, 16);
+	address_of(p->sender, v6, sender);
+	address_of(p->target, v6, target);
+	frame_ethernet(&f, v6 ? 0x86dd : p->kind >= ARP_REQUEST ? 0x0806 : 0x0800, tags);
+	if (p->kind >= SOLICIT) {
+		frame_ip(&f, sender, group, IPPROTO_ICMPV6, 24);
+		f.bytes[f.transport] = p->kind == ADVERTISE ? 136 : 135;
+		memcpy(f.bytes + f.transport + 8, target, 16);
+		f.n -= p->kind == SOLICIT_CUT;
+	} else if (p->kind >= ARP_REQUEST) {
+		put64(f.bytes + f.network,
+		      p->kind == ARP_REPLY ? 0x0001080006040002 : 0x0001080006040001);
+		f.bytes[f.network + 4] = p->kind == ARP_ODD ? 8 : 6;
+		memcpy(f.bytes + f.network + 8, f.bytes + 6, 6);
+		memcpy(f.bytes + f.network + 14, sender + 12, 4);
+		memcpy(f.bytes + f.network + 24, target + 12, 4);
+		f.n = f.network + 28;
+	} else if (p->kind == FRAGMENT) {
+		frame_ip(&f, sender, target, v6 ? IPPROTO_FRAGMENT : IPPROTO_UDP, 8);
+		if (!v6)
+			put16(f.bytes + f.network + 6, 100);
+	} else {
+		frame_ip(&f, sender, target, p->kind == EMPTY ? IPPROTO_NONE : IPPROTO_TCP,
+			 p->kind == EMPTY ? 0 : 40);
+		f.bytes[0] = p->kind == PASSING ? 2 : 0;
+	}
+	return f;
 }
 
-static void make_nd_ask(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	make_nd(f, 135, peer, fip);
-}
-
-static void make_nd_probe(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	(void)peer;
-	make_nd(f, 135, NULL, fip);
-}
-
-static void make_nd_tell(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	make_nd(f, 136, peer, fip); /* from another of our addresses */
-}
-
-static void make_nd_other(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	(void)fip;
-	make_nd(f, 135, peer, peer);
-}
-
-static void make_nd_short(struct frame *f, const uint8_t fip[16], const uint8_t peer[16])
-{
-	make_nd(f, 135, peer, fip);
-	f->n--;
-}
-
-static const struct packet packets[] = {
-	{"to it", RIG_INGRESS, true, make_to, false, true},
-	{"to it", RIG_INGRESS, true, make_to, true, true},
-	{"a fragment to it", RIG_INGRESS, true, make_to_fragment, false, true},
-	{"a fragment to it", RIG_INGRESS, true, make_to_fragment, true, true},
-	{"to it by way of another host", RIG_INGRESS, false, make_to_passing, false, false},
-	{"to it by way of another host", RIG_INGRESS, false, make_to_passing, true, false},
-	{"from it", RIG_EGRESS, true, make_from, false, true},
-	{"from it", RIG_EGRESS, true, make_from, true, true},
-	{"an empty one from it", RIG_EGRESS, true, make_from_bare, false, true},
-	{"an empty one from it", RIG_EGRESS, true, make_from_bare, true, true},
-	{"to it, out", RIG_EGRESS, true, make_to, false, false},
-	{"to it, out", RIG_EGRESS, true, make_to, true, false},
-	{"from it, in", RIG_INGRESS, true, make_from, false, false},
-	{"from it, in", RIG_INGRESS, true, make_from, true, false},
-	{"from another", RIG_EGRESS, true, make_other, false, false},
-	{"from another", RIG_EGRESS, true, make_other, true, false},
-	{"to another", RIG_INGRESS, true, make_other_in, false, false},
-	{"to another", RIG_INGRESS, true, make_other_in, true, false},
-	{"ARP request for it", RIG_INGRESS, false, make_arp_ask, false, true},
-	{"ARP reply of it", RIG_EGRESS, false, make_arp_tell, false, true},
-	{"ARP reply of it, in", RIG_INGRESS, false, make_arp_tell, false, false},
-	{"ARP request for it, out", RIG_EGRESS, false, make_arp_ask, false, false},
-	{"ARP announcement", RIG_EGRESS, false, make_arp_announce, false, true},
-	{"ARP announcement, in", RIG_INGRESS, false, make_arp_announce, false, false},
-	{"ARP probe of ours", RIG_EGRESS, false, make_arp_probe, false, false},
-	{"ARP probe of another", RIG_INGRESS, false, make_arp_probe, false, true},
-	{"ARP of another link layer", RIG_INGRESS, false, make_arp_odd, false, false},
-	{"solicitation", RIG_INGRESS, true, make_nd_ask, true, true},
-	{"solicitation for another", RIG_INGRESS, true, make_nd_other, true, false},
-	{"solicitation cut off", RIG_INGRESS, true, make_nd_short, true, false},
-	{"solicitation of ours", RIG_EGRESS, true, make_nd_ask, true, false},
-	{"probe of ours", RIG_EGRESS, true, make_nd_probe, true, false},
-	{"probe of another", RIG_INGRESS, true, make_nd_probe, true, true},
-	{"advertisement", RIG_EGRESS, true, make_nd_tell, true, true},
-	{"advertisement, in", RIG_INGRESS, true, make_nd_tell, true, false},
-};
-
-/* Rule K17: only what neighbours tell and ask each other is concerned, the end of the table. */
+/* Rule K17: only what neighbours tell and ask each other is concerned. */
 static bool only_neighbours;
 
-static bool is_concerned(const struct packet *p)
+/* With each number of tags; the last time without a link-layer header, if it can do without. */
+static void check_packet(const struct packet *p, bool v6, bool leased, const char *when)
 {
-	for (const struct packet *k = packets; k <= p; k++)
-		if (!strncmp(k->name, "ARP", 3))
-			return true;
-	return !only_neighbours;
-}
+	bool dropped = p->dropped && !leased && (p->kind >= ARP_REQUEST || !only_neighbours);
+	bool l3 = p->kind < PASSING || p->kind >= SOLICIT;
+	unsigned int count =
+		p->program == RIG_INGRESS ? KERNEL_COUNT_DROPPED_IN : KERNEL_COUNT_DROPPED_OUT;
 
-static void check_packet(const struct packet *p, enum rig_program program, unsigned int tags,
-			 bool leased, const char *when)
-{
-	bool in = program == RIG_INGRESS || program == RIG_INGRESS_L3;
-	bool dropped = p->dropped && !leased && is_concerned(p);
-	struct kernel_state was = *rig.state;
-	uint8_t peer[16];
-	struct frame f;
-	char name[128];
-	int r;
+	for (unsigned int way = 0; way < 3U + l3; way++) {
+		enum rig_program program = p->program + (way == 3 ? RIG_INGRESS_L3 : 0);
+		const char *name = text_of("%s, %s, IPv%d, %u tags, %s", when, p->name, v6 ? 6 : 4,
+					   way % 3, rig_names[program]);
+		struct kernel_state was = *rig.state;
+		struct frame f = make(p, v6, way % 3);
+		int r = rig_run(program, &f);
 
-	frame_address(peer, 1, p->v6);
-	frame_ethernet(&f, p->v6 ? 0x86dd : 0x0800, tags);
-	p->make(&f, p->v6 ? fip_v6 : fip_v4, peer);
-	(void)snprintf(name, sizeof(name), "%s, %s, IPv%d, %u tags, %s", when, p->name,
-		       p->v6 ? 6 : 4, tags, rig_names[program]);
-	r = rig_run(&rig, program, &f, 1, NULL);
-	if (r != (dropped ? DROP : PASS))
-		fail_msg("%s: verdict %d", name, r);
-	check_state(name, &was,
-		    !dropped ? NONE
-		    : in     ? KERNEL_COUNT_DROPPED_IN
-			     : KERNEL_COUNT_DROPPED_OUT);
+		if (r != (dropped ? DROP : PASS))
+			fail_msg("%s: verdict %d", name, r);
+		check_state(name, &was, dropped ? count : NONE);
+	}
 }
 
 static void check_packets(bool leased, const char *when)
 {
-	for (size_t i = 0; i < COUNT(packets); i++) {
-		for (unsigned int tags = 0; tags <= 2; tags++)
-			check_packet(&packets[i], packets[i].program, tags, leased, when);
-		if (packets[i].l3)
-			check_packet(&packets[i], packets[i].program + RIG_INGRESS_L3, 0, leased,
-				     when);
+	EACH (p, packets) {
+		if (p->kind < SOLICIT)
+			check_packet(p, false, leased, when);
+		if (p->kind < ARP_REQUEST || p->kind >= SOLICIT)
+			check_packet(p, true, leased, when);
 	}
-}
-
-static void protect(const uint8_t fip[16])
-{
-	const __u32 one = 1;
-
-	lease_hint_set(rig.state, fip);
-	assert_int_equal(bpf_map_update_elem(rig.addresses, fip, &one, BPF_ANY), 0);
 }
 
 static void grant(uint8_t node, uint64_t generation, uint64_t until)
@@ -248,11 +143,11 @@ static void grant(uint8_t node, uint64_t generation, uint64_t until)
 
 TEST(filter, begin)
 {
-	uint64_t now = rig_now_us(), later = now + 600 * SECOND;
+	uint64_t now = clock_boot().us, later = now + 600 * SECOND;
 
 	check_packets(true, "nothing protected");
-	protect(fip_v4);
-	protect(fip_v6);
+	rig_protect(fip_v4, 1);
+	rig_protect(fip_v6, 1);
 	check_packets(false, "no lease");
 	lease_set_word(rig.state, 1, later, 3, 3);
 	check_packets(true, "by the agent's word");
@@ -292,15 +187,13 @@ TEST(filter, begin)
 /* Rule K17: whatever the lease, neighbours learn nothing of it. */
 TEST(muted, begin)
 {
-	const __u32 muted = KERNEL_ADDRESS_MUTED;
-
-	protect(fip_v4);
-	protect(fip_v6);
-	lease_set_word(rig.state, 1, rig_now_us() + 600 * SECOND, 3, 3);
+	rig_protect(fip_v4, 1);
+	rig_protect(fip_v6, 1);
+	lease_set_word(rig.state, 1, clock_boot().us + 600 * SECOND, 3, 3);
 	rig.state->muted = 1;
 	check_packets(true, "others are muted");
-	assert_int_equal(bpf_map_update_elem(rig.addresses, fip_v4, &muted, BPF_ANY), 0);
-	assert_int_equal(bpf_map_update_elem(rig.addresses, fip_v6, &muted, BPF_ANY), 0);
+	rig_protect(fip_v4, KERNEL_ADDRESS_MUTED);
+	rig_protect(fip_v6, KERNEL_ADDRESS_MUTED);
 	only_neighbours = true;
 	check_packets(false, "muted");
 	only_neighbours = false;
@@ -319,15 +212,15 @@ TEST(filter_many, begin)
 	frame_address(peer, 1, 0);
 	for (unsigned int i = 0; i < 512; i++) {
 		put16(fip + 14, 2 * i);
-		protect(fip);
+		rig_protect(fip, 1);
 	}
 	put16(fip + 14, 1);
 	assert_int_equal(bpf_map_update_elem(rig.addresses, fip, &one, BPF_ANY), -E2BIG);
 	for (unsigned int i = 0; i < 1024; i++) {
 		put16(fip + 14, i);
 		frame_ethernet(&f, 0x0800, 0);
-		make_to(&f, fip, peer);
-		assert_int_equal(rig_run(&rig, RIG_INGRESS, &f, 1, NULL), i & 1 ? PASS : DROP);
+		frame_ip(&f, peer, fip, IPPROTO_TCP, 40);
+		assert_int_equal(rig_run(RIG_INGRESS, &f), i & 1 ? PASS : DROP);
 	}
 	for (unsigned int i = 0; i < 512; i++) {
 		put16(fip + 14, 2 * i);
@@ -338,21 +231,7 @@ TEST(filter_many, begin)
 /* Probes and answers are not what the filter is about. */
 TEST(probe_without_lease, begin)
 {
-	struct frame f;
-
-	protect(fip_v4);
-	frame_probe(&f, 1, 0, 0, 1);
-	(void)check_answer("protected addresses, no lease", &f);
+	rig_protect(fip_v4, 1);
+	check_answer("protected addresses, no lease", frame_probe(1, 0, 0, 1));
 	assert_int_equal(bpf_map_delete_elem(rig.addresses, fip_v4), 0);
-}
-
-int main(void)
-{
-	int r = rig_begin(&rig);
-
-	if (r != 0)
-		return r;
-	r = tests_run(NULL, NULL);
-	rig_unload(&rig);
-	return r;
 }

@@ -7,12 +7,10 @@
 #include "tests/unit/kernel_frame.h"
 
 #include "hb/bpf/writer.h"
-#include "tests/unit/test.h"
+#include "tests/unit/support.h"
 
 #include <pthread.h>
 #include <sched.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <time.h>
 
 #define GENERATION 5ULL
@@ -21,40 +19,33 @@
 #define MADE	   (GENERATION << KERNEL_TIME_BITS | (NOW - 100)) /* a token */
 
 static struct kernel_state s;
+static uint64_t stamp;
 
 /* We hold a lease by the agent's word, nobody granted yet. */
-static int begin(void **state)
+static int begin(void **)
 {
-	(void)state;
 	frame_state(&s);
 	lease_set_word(&s, GENERATION, NOW + LEASE, 7, 7);
 	return 0;
 }
 
-static uint64_t counted(enum kernel_count what)
-{
-	return s.count[what];
-}
+/* A probe of `node`, newer than all before, but for the fields that follow. */
+#pragma GCC diagnostic ignored "-Woverride-init"
+#define PROBE(node, ...)                                            \
+	((struct kernel_probe){.type = KERNEL_PROBE,                \
+			       .from = node,                        \
+			       .incarnation = FRAME_PEER,           \
+			       .stamp = ++stamp,                    \
+			       .to_incarnation = FRAME_INCARNATION, \
+			       __VA_ARGS__})
+#define GRANT(node, made, us, ...) \
+	PROBE(node, .flags = KERNEL_FLAG_GRANT, .token = made, .lease_us = us, __VA_ARGS__)
+#define REFUSAL(node, epoch) PROBE(node, .flags = KERNEL_FLAG_OUTSIDE, .installed = epoch)
 
-static struct kernel_probe probe_of(uint8_t from)
+static struct kernel_probe answer_at(uint64_t now, struct kernel_probe probe)
 {
-	return (struct kernel_probe){
-		.type = KERNEL_PROBE,
-		.from = from,
-		.incarnation = FRAME_PEER,
-		.stamp = NOW,
-		.to_incarnation = FRAME_INCARNATION,
-	};
-}
-
-static struct kernel_probe granting(uint8_t from, uint64_t token, uint64_t lease_us)
-{
-	struct kernel_probe p = probe_of(from);
-
-	p.flags = KERNEL_FLAG_GRANT;
-	p.token = token;
-	p.lease_us = lease_us;
-	return p;
+	assert_true(lease_answer(&s, &probe, 0, now));
+	return probe;
 }
 
 /* ---- K1 ---- */
@@ -140,17 +131,15 @@ TEST(many_nodes, begin)
 
 /* ---- K4 ---- */
 
-struct grant_case {
-	const char *name;
-	uint64_t token, lease_us, to_incarnation;
-	uint64_t word; /* 0: as set up */
-	uint64_t now;
-	bool taken;
-};
-
 TEST(grants, begin)
 {
-	static const struct grant_case cases[] = {
+	static const struct {
+		const char *name;
+		uint64_t token, lease_us, to_incarnation;
+		uint64_t word; /* 0: as set up */
+		uint64_t now;
+		bool taken;
+	} cases[] = {
 		{"good", MADE, LEASE, FRAME_INCARNATION, 0, NOW, true},
 		{"at the last moment", MADE, LEASE, FRAME_INCARNATION, 0, NOW + LEASE - 1, true},
 		{"lapsed", MADE, LEASE, FRAME_INCARNATION, 0, NOW + LEASE, false},
@@ -166,63 +155,47 @@ TEST(grants, begin)
 		{"absurd", MADE, UINT64_MAX, FRAME_INCARNATION, 0, NOW, false},
 	};
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-		const struct grant_case *c = &cases[i];
-		struct kernel_probe p = granting(1, c->token, c->lease_us);
-
+	EACH (c, cases) {
 		(void)begin(state);
 		if (c->word)
 			s.word = c->word;
-		p.to_incarnation = c->to_incarnation;
-		assert_true(lease_answer(&s, &p, 0, c->now));
+		answer_at(c->now,
+			  GRANT(1, c->token, c->lease_us, .to_incarnation = c->to_incarnation));
 		if (s.peer[1].grant != (c->taken ? c->token + c->lease_us : 0))
 			fail_msg("%s: grant %llx", c->name, s.peer[1].grant);
-		assert_int_equal(counted(KERNEL_COUNT_GRANT), c->taken);
-		assert_int_equal(counted(KERNEL_COUNT_LAPSED) + counted(KERNEL_COUNT_UNVERIFIED),
+		assert_int_equal(s.count[KERNEL_COUNT_GRANT], c->taken);
+		assert_int_equal(s.count[KERNEL_COUNT_LAPSED] + s.count[KERNEL_COUNT_UNVERIFIED],
 				 !c->taken);
 	}
 }
 
 TEST(grant_grows, begin)
 {
-	struct kernel_probe p = granting(1, MADE, LEASE);
-
-	assert_true(lease_answer(&s, &p, 0, NOW));
-	p = granting(1, MADE - 50, LEASE); /* overtaken on its way by another link */
-	p.link = 1;
-	assert_true(lease_answer(&s, &p, 0, NOW));
+	answer_at(NOW, GRANT(1, MADE, LEASE));
+	answer_at(NOW, GRANT(1, MADE - 50, LEASE, .link = 1)); /* overtaken by another link */
 	assert_int_equal(s.peer[1].grant, MADE + LEASE);
 	set_grant(1, GENERATION + 1, 1); /* left over from generations ago: it does not bind */
-	p = granting(1, MADE, LEASE);
-	p.stamp++;
-	assert_true(lease_answer(&s, &p, 0, NOW));
+	answer_at(NOW, GRANT(1, MADE, LEASE));
 	assert_int_equal(s.peer[1].grant, MADE + LEASE);
+}
+
+static void grant_by_both(uint64_t now, uint8_t flags)
+{
+	for (uint8_t n = 1; n <= 2; n++)
+		assert_int_equal(answer_at(now, GRANT(n, lease_token(&s, now), LEASE)).flags,
+				 flags);
 }
 
 /* Grants prolong each other without the agent, and what has lapsed stays so. */
 TEST(continuity, begin)
 {
-	uint64_t now = NOW, stamp = 1;
+	uint64_t now = NOW;
 
-	for (int i = 0; i < 1000; i++, now += LEASE / 2) {
-		for (uint8_t n = 1; n <= 2; n++) {
-			struct kernel_probe p = granting(n, lease_token(&s, now), LEASE);
-
-			p.stamp = stamp++;
-			assert_true(lease_answer(&s, &p, 0, now));
-			assert_int_equal(p.flags, KERNEL_FLAG_LEASED);
-		}
-	}
-	now += LEASE;
-	for (uint8_t n = 1; n <= 2; n++) {
-		struct kernel_probe p = granting(n, lease_token(&s, now), LEASE);
-
-		p.stamp = stamp++;
-		assert_true(lease_answer(&s, &p, 0, now));
-		assert_int_equal(p.flags, 0);
-	}
-	assert_int_equal(counted(KERNEL_COUNT_LAPSED), 2);
-	assert_false(lease_valid(&s, now));
+	for (int i = 0; i < 1000; i++, now += LEASE / 2)
+		grant_by_both(now, KERNEL_FLAG_LEASED);
+	grant_by_both(now + LEASE, 0);
+	assert_int_equal(s.count[KERNEL_COUNT_LAPSED], 2);
+	assert_false(lease_valid(&s, now + LEASE));
 }
 
 /* ---- K5 ---- */
@@ -243,30 +216,25 @@ TEST(refusal, begin)
 		{"to another life", KERNEL_FLAG_OUTSIDE, 8, 7, FRAME_INCARNATION - 1, false},
 	};
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-		struct kernel_probe p = probe_of(2);
+	EACH (c, cases) {
+		struct kernel_probe p;
 
 		(void)begin(state);
-		s.installed = cases[i].installed;
-		p.flags = cases[i].flags;
-		p.installed = cases[i].accepted;
-		p.to_incarnation = cases[i].to_incarnation;
-		assert_true(lease_answer(&s, &p, 0, NOW));
-		if (lease_valid(&s, NOW) == cases[i].taken)
-			fail_msg("%s", cases[i].name);
-		assert_int_equal(p.flags, cases[i].taken ? KERNEL_FLAG_DARK : KERNEL_FLAG_LEASED);
-		assert_int_equal(counted(KERNEL_COUNT_REFUSAL), cases[i].taken);
+		s.installed = c->installed;
+		p = answer_at(NOW, PROBE(2, .flags = c->flags, .installed = c->accepted,
+					 .to_incarnation = c->to_incarnation));
+		if (lease_valid(&s, NOW) == c->taken)
+			fail_msg("%s", c->name);
+		assert_int_equal(p.flags, c->taken ? KERNEL_FLAG_DARK : KERNEL_FLAG_LEASED);
+		assert_int_equal(s.count[KERNEL_COUNT_REFUSAL], c->taken);
 	}
 }
 
 TEST(refusal_is_of_one_generation, begin)
 {
-	struct kernel_probe p = granting(2, MADE, LEASE);
-
 	set_grant(1, GENERATION, NOW + LEASE);
-	p.flags |= KERNEL_FLAG_OUTSIDE;
-	p.installed = 8;
-	assert_true(lease_answer(&s, &p, 0, NOW));
+	answer_at(NOW, GRANT(2, MADE, LEASE, .flags = KERNEL_FLAG_GRANT | KERNEL_FLAG_OUTSIDE,
+			     .installed = 8));
 	assert_int_equal(s.refused_epoch, 8);
 	assert_int_equal(s.refused_by, 2);
 	assert_int_equal(s.peer[2].grant, 0); /* who refuses grants nothing */
@@ -279,32 +247,19 @@ TEST(refusal_is_of_one_generation, begin)
 	assert_true(lease_valid(&s, NOW));
 	/* without a lease there is none to end */
 	lease_set_word(&s, GENERATION + 2, 0, 9, 9);
-	p = probe_of(2);
-	p.stamp += 5;
-	p.flags = KERNEL_FLAG_OUTSIDE;
-	p.installed = 99;
-	assert_true(lease_answer(&s, &p, 0, NOW));
-	assert_int_equal(counted(KERNEL_COUNT_REFUSAL), 1);
+	answer_at(NOW, REFUSAL(2, 99));
+	assert_int_equal(s.count[KERNEL_COUNT_REFUSAL], 1);
 }
 
 /* What the agent has yet to tell is refused before it does; not what comes of a newer view. */
 TEST(refusal_of_what_follows, begin)
 {
-	struct kernel_probe p = probe_of(2);
-
 	lease_set_word(&s, GENERATION, 0, 0, 0);
-	p.flags = KERNEL_FLAG_OUTSIDE;
-	p.installed = 8;
-	assert_true(lease_answer(&s, &p, 0, NOW));
-	assert_int_equal(p.flags, KERNEL_FLAG_DARK);
+	assert_int_equal(answer_at(NOW, REFUSAL(2, 8)).flags, KERNEL_FLAG_DARK);
 	lease_set_word(&s, GENERATION + 1, NOW + LEASE, 7, 7);
 	assert_false(lease_valid(&s, NOW));
-	p = probe_of(2); /* who has an older view does not undo that */
-	p.stamp += 1;
-	p.flags = KERNEL_FLAG_OUTSIDE;
-	p.installed = 6;
-	assert_true(lease_answer(&s, &p, 0, NOW));
-	assert_int_equal(p.flags, 0);
+	/* who has an older view does not undo that */
+	assert_int_equal(answer_at(NOW, REFUSAL(2, 6)).flags, 0);
 	assert_false(lease_valid(&s, NOW));
 	lease_set_word(&s, GENERATION + 2, NOW + LEASE, 9, 9);
 	assert_true(lease_valid(&s, NOW));
@@ -342,21 +297,20 @@ TEST(delegation, begin)
 		{"nobody", 0, 7, 8, FRAME_PEER, false},
 	};
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-		struct kernel_probe p = probe_of(1);
+	EACH (c, cases) {
+		struct kernel_probe p;
 
 		(void)begin(state);
 		s.grant_lease_us = LEASE;
-		s.peer[1].grant_incarnation = cases[i].incarnation;
-		s.peer[1].grant_excluded = cases[i].excluded;
-		p.incarnation = cases[i].prober;
-		p.lease_epoch = cases[i].lease_epoch;
-		assert_true(lease_answer(&s, &p, 0, NOW));
-		if (!(p.flags & KERNEL_FLAG_GRANT) == cases[i].granted)
-			fail_msg("%s", cases[i].name);
-		assert_int_equal(p.lease_us, cases[i].granted ? LEASE : 0);
-		assert_int_equal(s.peer[1].granted_at, cases[i].granted ? NOW : 0);
-		assert_int_equal(counted(KERNEL_COUNT_GRANTED), cases[i].granted);
+		s.peer[1].grant_incarnation = c->incarnation;
+		s.peer[1].grant_excluded = c->excluded;
+		p = answer_at(NOW,
+			      PROBE(1, .incarnation = c->prober, .lease_epoch = c->lease_epoch));
+		if (!(p.flags & KERNEL_FLAG_GRANT) == c->granted)
+			fail_msg("%s", c->name);
+		assert_int_equal(p.lease_us, c->granted ? LEASE : 0);
+		assert_int_equal(s.peer[1].granted_at, c->granted ? NOW : 0);
+		assert_int_equal(s.count[KERNEL_COUNT_GRANTED], c->granted);
 	}
 }
 
@@ -369,13 +323,10 @@ TEST(granted_at_grows, begin)
 
 TEST(not_delegated_to_other_life_of_ours, begin)
 {
-	struct kernel_probe p = probe_of(1);
+	struct kernel_probe p = PROBE(1, .lease_epoch = 9, .to_incarnation = FRAME_INCARNATION - 1);
 
 	s.peer[1].grant_incarnation = FRAME_PEER;
-	p.lease_epoch = 9;
-	p.to_incarnation = FRAME_INCARNATION - 1;
-	assert_true(lease_answer(&s, &p, 0, NOW));
-	assert_false(p.flags & KERNEL_FLAG_GRANT);
+	assert_false(answer_at(NOW, p).flags & KERNEL_FLAG_GRANT);
 	assert_int_equal(s.peer[1].granted_at, 0);
 }
 
@@ -404,13 +355,10 @@ TEST(take_back, begin)
 
 TEST(answer, begin)
 {
-	struct kernel_probe p = probe_of(2), was;
+	struct kernel_probe was = PROBE(2, .link = 1), p = was;
 
 	s.progress = 77;
 	s.progress_at = NOW - 300;
-	p.to = 0;
-	p.link = 1;
-	was = p;
 	assert_true(lease_answer(&s, &p, 1, NOW));
 	assert_int_equal(p.type, KERNEL_ANSWER);
 	assert_int_equal(p.from, 0);
@@ -426,7 +374,7 @@ TEST(answer, begin)
 	assert_int_equal(p.age_us, 300);
 	p = was;
 	assert_false(lease_answer(&s, &p, 1, NOW)); /* a replay */
-	assert_int_equal(counted(KERNEL_COUNT_REPLAY), 1);
+	assert_int_equal(s.count[KERNEL_COUNT_REPLAY], 1);
 	p.stamp++;
 	s.progress_at = NOW + 1; /* set by another CPU meanwhile */
 	assert_true(lease_answer(&s, &p, 0, NOW));
@@ -553,38 +501,40 @@ TEST(siphash, begin)
 	for (uint8_t i = 0; i < sizeof(message); i++)
 		message[i] = i;
 	memcpy(words, message, sizeof(words));
-	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-		siphash_128(words, (__u32)cases[i].n / 8, key, mac);
+	EACH (c, cases) {
+		siphash_128(words, (__u32)c->n / 8, key, mac);
 		memcpy(got, mac, sizeof(got));
-		assert_int_equal(get_be(got, 8), cases[i].first);
-		assert_int_equal(get_be(got + 8, 8), cases[i].second);
+		assert_int_equal(get_be(got, 8), c->first);
+		assert_int_equal(get_be(got + 8, 8), c->second);
 	}
 }
 
 /* ---- hints ---- */
 
+static int hint_bits(void)
+{
+	int bits = 0;
+
+	EACH (word, s.hint)
+		bits += __builtin_popcountll(*word);
+	return bits;
+}
+
 TEST(hints, begin)
 {
 	uint8_t two[2][16] = {{[12] = 10, [15] = 1}, {[12] = 10, [15] = 2}};
-	unsigned int bits = 0;
 
 	lease_hint_set(&s, two[0]);
 	lease_hint_set(&s, two[1]);
 	lease_hint_set(&s, two[1]);
-	for (unsigned int i = 0; i < KERNEL_HINT_WORDS; i++)
-		bits += (unsigned int)__builtin_popcountll(s.hint[i]);
-	assert_int_equal(bits, 2);
+	assert_int_equal(hint_bits(), 2);
 	lease_hint_only(&s, two[1], 1);
-	bits = 0;
-	for (unsigned int i = 0; i < KERNEL_HINT_WORDS; i++)
-		bits += (unsigned int)__builtin_popcountll(s.hint[i]);
-	assert_int_equal(bits, 1);
-	/* every class is within the words, and most are used by a subnet's addresses */
+	assert_int_equal(hint_bits(), 1);
+	/* every class is within the words, and all are used by a subnet's addresses */
 	memset(s.hint, 0, sizeof(s.hint));
 	for (unsigned int i = 0; i < 65536; i++) {
 		put16(two[0] + 14, i);
 		lease_hint_set(&s, two[0]);
 	}
-	for (unsigned int i = 0; i < KERNEL_HINT_WORDS; i++)
-		assert_int_equal(s.hint[i], UINT64_MAX);
+	assert_int_equal(hint_bits(), 64 * KERNEL_HINT_WORDS);
 }

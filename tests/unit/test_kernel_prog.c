@@ -4,86 +4,61 @@
  * looks like them. What devices do (tags in metadata, sums left to them, no link-layer header) is
  * in test_netns_kernel_prog.c.
  */
-#include "tests/unit/kernel_check.h"
+#include "tests/unit/kernel_rig.h"
 
 #include "tests/unit/hb_vector.h"
 
 /* The frame is refused or passed on: untouched, nothing but `count` changed. */
-static void check_refused(const char *name, const struct frame *f, int verdict, unsigned int count)
+static void check_refused(const char *name, struct frame f, int verdict, unsigned int count)
 {
 	struct kernel_state was = *rig.state;
-	struct frame out = *f;
-	int r = rig_run(&rig, RIG_INGRESS, &out, 1, NULL);
+	struct frame out = f;
+	int r = rig_run(RIG_INGRESS, &out);
 
 	if (r != verdict)
 		fail_msg("%s: verdict %d, not %d", name, r, verdict);
-	if (out.n != f->n || memcmp(out.bytes, f->bytes, f->n) != 0)
+	if (out.n != f.n || memcmp(out.bytes, f.bytes, f.n) != 0)
 		fail_msg("%s: the frame was changed", name);
 	check_state(name, &was, count);
 }
 
+/* Of each peer, by IPv4 and IPv6, in up to two VLANs, with each key. */
 TEST(answers, begin)
 {
-	static const struct {
-		const char *name;
-		uint8_t from, link;
-		unsigned int tags;
-	} cases[] = {
-		{"IPv4", 1, 0, 0},
-		{"IPv6", 1, 1, 0},
-		{"IPv4, another peer", 2, 0, 0},
-		{"IPv4 in a VLAN", 1, 0, 1},
-		{"IPv6 in a VLAN", 1, 1, 1},
-		{"IPv4 in two VLANs", 2, 0, 2},
-		{"IPv6 in two VLANs", 2, 1, 2},
-	};
-	uint64_t stamp = 0;
-	struct frame f;
+	for (unsigned int i = 0; i < 2 * 2 * 2 * 3; i++) {
+		uint8_t from = 1 + i % 2, link = i / 2 % 2, key = i / 4 % 2;
+		struct frame f = frame_probe(from, link, i / 8, i + 1);
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
-		for (unsigned int key = 0; key < 2; key++) {
-			static const struct kernel_key keys[] = FRAME_KEYS;
-
-			frame_probe(&f, cases[i].from, cases[i].link, cases[i].tags, ++stamp);
-			put32(frame_payload(&f) + AT_KEY, keys[key].id);
-			frame_sign(&f);
-			frame_sums(&f, false);
-			assert_int_equal(check_answer(cases[i].name, &f), KERNEL_FLAG_GONE);
-		}
+		put32(frame_payload(&f) + AT_KEY, frame_keys[key].id);
+		frame_sign(&f);
+		frame_sums(&f, false);
+		assert_int_equal(check_answer(text_of("case %u", i), f), KERNEL_FLAG_GONE);
 	}
 	/* a third tag is not looked behind */
-	frame_probe(&f, 1, 0, 3, ++stamp);
-	check_refused("three tags", &f, PASS, NONE);
+	check_refused("three tags", frame_probe(1, 0, 3, 100), PASS, NONE);
+}
+
+TEST(agent_is_there, begin)
+{
+	for (uint8_t link = 0; link < 2; link++) {
+		int fd = socket_at(SOCK_DGRAM, link ? "fd00::1" : "10.1.0.1", FRAME_PORT);
+
+		assert_int_equal(check_answer("with a socket", frame_probe(1, link, 0, 1)), 0);
+		close(fd);
+		assert_int_equal(check_answer("without", frame_probe(1, link, 0, 2)),
+				 KERNEL_FLAG_GONE);
+	}
 }
 
 /* A sum of 0 in IPv4 means none, and stays; every sum that can come of the answer is right. */
 TEST(sums, begin)
 {
-	struct frame f;
+	struct frame f = frame_probe(1, 0, 0, 1);
 
-	frame_probe(&f, 1, 0, 0, 1);
 	put16(f.bytes + f.transport + 6, 0);
-	(void)check_answer("no sum", &f);
-	for (uint64_t stamp = 2; stamp < 1000; stamp++) {
-		frame_probe(&f, 1, stamp & 1, 0, stamp);
-		(void)check_answer("sums", &f);
-	}
-}
-
-TEST(agent_is_there, begin)
-{
-	struct frame f;
-
-	for (uint8_t link = 0; link < 2; link++) {
-		int fd = rig_socket(link);
-
-		assert_true(fd >= 0);
-		frame_probe(&f, 1, link, 0, 1);
-		assert_int_equal(check_answer("with a socket", &f), 0);
-		close(fd);
-		frame_probe(&f, 1, link, 0, 2);
-		assert_int_equal(check_answer("without a socket", &f), KERNEL_FLAG_GONE);
-	}
+	check_answer("no sum", f);
+	for (uint64_t stamp = 2; stamp < 1000; stamp++)
+		check_answer("sums", frame_probe(1, stamp & 1, 0, stamp));
 }
 
 /* ---- what goes in and what it does ---- */
@@ -95,9 +70,8 @@ struct field {
 
 static struct frame probe_with(uint64_t stamp, const struct field *fields, size_t n)
 {
-	struct frame f;
+	struct frame f = frame_probe(1, 0, 0, stamp);
 
-	frame_probe(&f, 1, 0, 0, stamp);
 	for (size_t i = 0; i < n; i++) {
 		if (fields[i].at == AT_FLAGS)
 			frame_payload(&f)[AT_FLAGS] = (uint8_t)fields[i].value;
@@ -115,28 +89,27 @@ static struct frame probe_with(uint64_t stamp, const struct field *fields, size_
 
 TEST(lease_in_answers, begin)
 {
-	uint64_t now = rig_now_us(), token;
-	struct frame f;
+	uint64_t now = clock_boot().us, token;
 
 	lease_set_word(rig.state, 5, now + 60 * SECOND, 9, 9);
-	frame_probe(&f, 1, 0, 0, 1);
-	assert_int_equal(check_answer("leased", &f), KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
+	assert_int_equal(check_answer("leased", frame_probe(1, 0, 0, 1)),
+			 KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
 
 	/* a grant is taken (K4) */
 	token = 5ULL << KERNEL_TIME_BITS | now;
-	f = PROBE_WITH(2, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, token}, {AT_LEASE, 1000});
-	(void)check_answer("grant", &f);
+	check_answer("grant", PROBE_WITH(2, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, token},
+					 {AT_LEASE, 1000}));
 	assert_int_equal(rig.state->peer[1].grant, token + 1000);
 	assert_int_equal(rig.state->count[KERNEL_COUNT_GRANT], 1);
 
 	/* one of another generation is not, nor one for another incarnation of ours */
-	f = PROBE_WITH(3, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, 4ULL << KERNEL_TIME_BITS | now},
-		       {AT_LEASE, 9000});
-	(void)check_answer("stale grant", &f);
+	check_answer("stale grant",
+		     PROBE_WITH(3, {AT_FLAGS, KERNEL_FLAG_GRANT},
+				{AT_TOKEN, 4ULL << KERNEL_TIME_BITS | now}, {AT_LEASE, 9000}));
 	assert_int_equal(rig.state->count[KERNEL_COUNT_LAPSED], 1);
-	f = PROBE_WITH(4, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, token}, {AT_LEASE, 9000},
-		       {AT_TO_INCARNATION, FRAME_INCARNATION - 1});
-	(void)check_answer("for another life", &f);
+	check_answer("for another life",
+		     PROBE_WITH(4, {AT_FLAGS, KERNEL_FLAG_GRANT}, {AT_TOKEN, token},
+				{AT_LEASE, 9000}, {AT_TO_INCARNATION, FRAME_INCARNATION - 1}));
 	assert_int_equal(rig.state->count[KERNEL_COUNT_UNVERIFIED], 1);
 	assert_int_equal(rig.state->peer[1].grant, token + 1000);
 
@@ -144,16 +117,16 @@ TEST(lease_in_answers, begin)
 	rig.state->grant_lease_us = 4321;
 	rig.state->peer[1].grant_excluded = 8;
 	rig.state->peer[1].grant_incarnation = FRAME_PEER;
-	f = PROBE_WITH(5, {AT_LEASE_EPOCH, 8});
-	assert_int_equal(check_answer("granted", &f),
+	assert_int_equal(check_answer("granted", PROBE_WITH(5, {AT_LEASE_EPOCH, 8})),
 			 KERNEL_FLAG_GRANT | KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
-	assert_in_range(rig.state->peer[1].granted_at, now, rig_now_us());
-	f = PROBE_WITH(6, {AT_LEASE_EPOCH, 7});
-	assert_int_equal(check_answer("L8", &f), KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
+	assert_in_range(rig.state->peer[1].granted_at, now, clock_boot().us);
+	assert_int_equal(check_answer("L8", PROBE_WITH(6, {AT_LEASE_EPOCH, 7})),
+			 KERNEL_FLAG_LEASED | KERNEL_FLAG_GONE);
 
 	/* a refusal ends the lease at once (K5) */
-	f = PROBE_WITH(7, {AT_FLAGS, KERNEL_FLAG_OUTSIDE}, {AT_ACCEPTED, 10});
-	assert_int_equal(check_answer("refusal", &f), KERNEL_FLAG_GONE | KERNEL_FLAG_DARK);
+	assert_int_equal(check_answer("refusal", PROBE_WITH(7, {AT_FLAGS, KERNEL_FLAG_OUTSIDE},
+							    {AT_ACCEPTED, 10})),
+			 KERNEL_FLAG_GONE | KERNEL_FLAG_DARK);
 	assert_int_equal(rig.state->refused_epoch, 10);
 	assert_int_equal(rig.state->refused_by, 1);
 }
@@ -172,21 +145,6 @@ struct bad {
 	int verdict;
 	unsigned int count;
 };
-
-static uint8_t *part_of(struct frame *f, enum part part)
-{
-	switch (part) {
-	case ETHERNET:
-		return f->bytes;
-	case NETWORK:
-		return f->bytes + f->network;
-	case TRANSPORT:
-		return f->bytes + f->transport;
-	case PROBE:
-		return frame_payload(f);
-	}
-	return NULL;
-}
 
 static const struct bad bad_both[] = {
 	{"magic", PROBE, 3, 'q', true, PASS, NONE},
@@ -225,7 +183,7 @@ static const struct bad bad_both[] = {
 	{"from many", ETHERNET, 6, 3, true, DROP, KERNEL_COUNT_SENDER},
 	{"to a MAC of another", ETHERNET, 5, 9, true, PASS, NONE},
 	{"to a multicast MAC", ETHERNET, 0, 1, true, DROP, KERNEL_COUNT_SENDER},
-	{"not IP", ETHERNET, 12, 0x99, true, PASS, NONE},
+	{"not IP", NETWORK, -2, 0x99, true, PASS, NONE},
 };
 
 static const struct bad bad_v4[] = {
@@ -259,68 +217,61 @@ static const struct bad bad_v6[] = {
 	{"TCP", NETWORK, 6, 6, true, PASS, NONE},
 };
 
-static void check_bad(const struct bad *bad, size_t n, uint8_t link, unsigned int tags)
+static void check_bad(const struct bad *bad, uint8_t link, unsigned int tags)
 {
-	char name[96];
-	struct frame f;
+	const char *name = text_of("%s, link %u, %u tags", bad->name, link, tags);
+	struct frame f = frame_probe(1, link, tags, 0x1000);
+	const size_t begin_of[] = {0, f.network, f.transport, f.transport + 8};
+	uint8_t *at = f.bytes + begin_of[bad->part] + bad->at;
 
-	for (size_t i = 0; i < n; i++) {
-		uint8_t *at;
-
-		(void)snprintf(name, sizeof(name), "%s, link %u, %u tags", bad[i].name, link, tags);
-		frame_probe(&f, 1, link, tags, 0x1000);
-		if (bad[i].part == ETHERNET && bad[i].at == 12)
-			at = f.bytes + f.network - 2;
-		else
-			at = part_of(&f, bad[i].part) + bad[i].at;
-		if (*at == bad[i].value)
-			fail_msg("%s: no change", name);
-		*at = bad[i].value;
-		if (bad[i].sign)
-			frame_sign(&f);
-		check_refused(name, &f, bad[i].verdict, bad[i].count);
-	}
+	if (*at == bad->value)
+		fail_msg("%s: no change", name);
+	*at = bad->value;
+	if (bad->sign)
+		frame_sign(&f);
+	check_refused(name, f, bad->verdict, bad->count);
 }
 
 TEST(refused, begin)
 {
 	for (unsigned int tags = 0; tags <= 2; tags++) {
-		check_bad(bad_both, COUNT(bad_both), 0, tags);
-		check_bad(bad_both, COUNT(bad_both), 1, tags);
-		check_bad(bad_v4, COUNT(bad_v4), 0, tags);
-		check_bad(bad_v6, COUNT(bad_v6), 1, tags);
+		EACH (bad, bad_both) {
+			check_bad(bad, 0, tags);
+			check_bad(bad, 1, tags);
+		}
+		EACH (bad, bad_v4)
+			check_bad(bad, 0, tags);
+		EACH (bad, bad_v6)
+			check_bad(bad, 1, tags);
 	}
 }
 
 /* An incarnation of 0 means none everywhere. */
 TEST(no_incarnation, begin)
 {
-	struct frame f = PROBE_WITH(1, {AT_INCARNATION, 0});
-
-	check_refused("prober without", &f, DROP, KERNEL_COUNT_FORMAT);
-	frame_probe(&f, 1, 0, 0, 1);
+	check_refused("prober without", PROBE_WITH(1, {AT_INCARNATION, 0}), DROP,
+		      KERNEL_COUNT_FORMAT);
 	rig.state->incarnation = 0;
-	check_refused("no agent yet", &f, PASS, NONE);
+	check_refused("no agent yet", frame_probe(1, 0, 0, 1), PASS, NONE);
 	rig.state->port = 0;
-	check_refused("no agent ever", &f, PASS, NONE);
+	check_refused("no agent ever", frame_probe(1, 0, 0, 1), PASS, NONE);
 }
 
 /* An absent address is never that of a packet; an absent key signs nothing. */
 TEST(unset, begin)
 {
-	struct frame f;
+	struct frame f = frame_probe(1, 1, 0, 1);
 
-	frame_probe(&f, 1, 1, 0, 1);
 	memset(f.bytes + f.network + 8, 0, 16);
 	memset(rig.state->peer[1].address[1], 0, 16);
-	check_refused("source ::", &f, DROP, KERNEL_COUNT_SENDER);
-	frame_probe(&f, 1, 1, 0, 1);
+	check_refused("source ::", f, DROP, KERNEL_COUNT_SENDER);
+	f = frame_probe(1, 1, 0, 1);
 	memset(f.bytes + f.network + 24, 0, 16);
 	memset(rig.state->address[1], 0, 16);
-	check_refused("destination ::", &f, PASS, NONE);
-	frame_probe(&f, 1, 0, 0, 1);
+	check_refused("destination ::", f, PASS, NONE);
+	f = frame_probe(1, 0, 0, 1);
 	rig.state->key[0].present = 0;
-	check_refused("key taken out", &f, DROP, KERNEL_COUNT_KEY);
+	check_refused("key taken out", f, DROP, KERNEL_COUNT_KEY);
 }
 
 /* What the map has beyond the numbers of nodes and links does not count, nor what it has of us. */
@@ -337,9 +288,8 @@ TEST(beyond, begin)
 
 	for (size_t i = 0; i < COUNT(cases); i++) {
 		struct kernel_state *s = rig.state;
-		struct frame f;
+		struct frame f = frame_probe(1, 0, 0, 1);
 
-		frame_probe(&f, 1, 0, 0, 1);
 		frame_payload(&f)[cases[i].at] = cases[i].value;
 		frame_sign(&f);
 		s->peer[0].configured = s->peer[4].configured = 1;
@@ -347,28 +297,37 @@ TEST(beyond, begin)
 		memcpy(s->peer[4].address, s->peer[1].address, sizeof(s->peer[4].address));
 		memcpy(s->peer[1].address[2], s->peer[1].address[0], 16);
 		memcpy(s->address[2], s->address[0], 16);
-		check_refused(cases[i].name, &f, DROP, KERNEL_COUNT_SENDER);
+		check_refused(cases[i].name, f, DROP, KERNEL_COUNT_SENDER);
 	}
+}
+
+/* The frame is not answered, and stays as it is, and so does the state but for its counters.
+ * Returns by how much those have grown. */
+static uint64_t check_untouched(const struct frame *f, const struct frame *out,
+				struct kernel_state *was)
+{
+	uint64_t counted = 0;
+
+	assert_int_equal(out->n, f->n);
+	assert_memory_equal(out->bytes, f->bytes, f->n);
+	for (unsigned int i = 0; i < KERNEL_COUNT_COUNT_; i++)
+		counted += rig.state->count[i] - was->count[i];
+	memcpy(was->count, rig.state->count, sizeof(was->count));
+	assert_memory_equal(was, rig.state, sizeof(*was));
+	return counted;
 }
 
 TEST(each_byte_counts, begin)
 {
-	struct frame f;
-
 	for (int at = 0; at < KERNEL_PROBE_BYTES; at++) {
 		struct kernel_state was = *rig.state;
-		struct frame out;
-		int r;
+		struct frame f = frame_probe(1, at & 1, 0, 0x1000), out;
 
-		frame_probe(&f, 1, at & 1, 0, 0x1000);
 		frame_payload(&f)[at] ^= 1;
 		out = f;
-		r = rig_run(&rig, RIG_INGRESS, &out, 1, NULL);
-		if (r == ANSWER)
+		if (rig_run(RIG_INGRESS, &out) == ANSWER)
 			fail_msg("byte %d is not looked at", at);
-		assert_memory_equal(out.bytes, f.bytes, f.n);
-		memcpy(was.count, rig.state->count, sizeof(was.count));
-		assert_memory_equal(&was, rig.state, sizeof(was));
+		check_untouched(&f, &out, &was);
 	}
 }
 
@@ -376,37 +335,26 @@ TEST(each_byte_counts, begin)
  * takes for IP, which is not what is behind a tag. */
 TEST(lengths, begin)
 {
-	char name[64];
+	for (unsigned int i = 0; i < 2 * 3; i++) {
+		unsigned int link = i % 2, tags = i / 2;
+		struct frame f = frame_probe(1, link == 1, tags, 0x1000);
+		size_t whole = f.n, known = f.transport + 8 + 8; /* magic to `to` */
 
-	for (uint8_t link = 0; link < 2; link++) {
-		for (unsigned int tags = 0; tags <= 2; tags++) {
-			struct frame f, part;
-			size_t known;
-
-			frame_probe(&f, 1, link, tags, 0x1000);
-			known = f.transport + 8 + 8; /* magic to `to` */
-			for (size_t n = tags ? 15 : f.transport; n <= f.n + 40; n++) {
-				if (n == f.n)
-					continue;
-				part = f;
-				part.n = n;
-				(void)snprintf(name, sizeof(name), "%zu bytes, link %u, %u tags", n,
-					       link, tags);
-				check_refused(name, &part, n < known ? PASS : DROP,
-					      n < known ? NONE : KERNEL_COUNT_SIZE);
-			}
-		}
+		for (f.n = tags ? 15 : f.transport; f.n <= whole + 40; f.n++)
+			if (f.n != whole)
+				check_refused(
+					text_of("%zu bytes, link %u, %u tags", f.n, link, tags), f,
+					f.n < known ? PASS : DROP,
+					f.n < known ? NONE : KERNEL_COUNT_SIZE);
 	}
 }
 
 /* Source routes and the like are not followed; without our magic they are none of our business. */
 TEST(options, begin)
 {
-	struct frame f, plain;
-
 	for (unsigned int words = 1; words <= 10; words++) {
-		frame_probe(&plain, 1, 0, 0, 0x1000);
-		f = plain;
+		struct frame plain = frame_probe(1, 0, 0, 0x1000), f = plain;
+
 		memcpy(f.bytes + f.transport + 4 * words, plain.bytes + plain.transport,
 		       plain.n - plain.transport);
 		memset(f.bytes + f.transport, 1, 4 * words); /* no-operation */
@@ -415,36 +363,30 @@ TEST(options, begin)
 		f.transport += 4 * words;
 		put16(f.bytes + f.network + 2, f.n - f.network);
 		frame_sums(&f, false);
-		check_refused("options", &f, DROP, KERNEL_COUNT_SIZE);
+		check_refused("options", f, DROP, KERNEL_COUNT_SIZE);
 		frame_payload(&f)[0] ^= 1;
-		check_refused("options, not ours", &f, PASS, NONE);
+		check_refused("options, not ours", f, PASS, NONE);
 	}
 }
 
 TEST(replays, begin)
 {
-	struct frame f;
+	struct frame f = frame_probe(1, 0, 0, 100);
 
-	frame_probe(&f, 1, 0, 0, 100);
-	(void)check_answer("first", &f);
-	check_refused("twice", &f, DROP, KERNEL_COUNT_REPLAY);
-	frame_probe(&f, 1, 0, 0, 99);
-	check_refused("older", &f, DROP, KERNEL_COUNT_REPLAY);
-	frame_probe(&f, 1, 1, 0, 50); /* links and peers count by themselves */
-	(void)check_answer("another link", &f);
-	frame_probe(&f, 2, 0, 0, 50);
-	(void)check_answer("another peer", &f);
-	frame_probe(&f, 1, 0, 0, 101);
-	(void)check_answer("newer", &f);
-	f = PROBE_WITH(1, {AT_INCARNATION, FRAME_PEER + 1});
-	(void)check_answer("next life", &f);
-	f = PROBE_WITH(2, {AT_INCARNATION, FRAME_PEER + 1}, {AT_TO_INCARNATION, 0});
-	(void)check_answer("who does not know us", &f);
-	frame_probe(&f, 1, 0, 0, 1000);
-	check_refused("former life", &f, DROP, KERNEL_COUNT_REPLAY);
+	check_answer("first", f);
+	check_refused("twice", f, DROP, KERNEL_COUNT_REPLAY);
+	check_refused("older", frame_probe(1, 0, 0, 99), DROP, KERNEL_COUNT_REPLAY);
+	check_answer("another link",
+		     frame_probe(1, 1, 0, 50)); /* links and peers count by themselves */
+	check_answer("another peer", frame_probe(2, 0, 0, 50));
+	check_answer("newer", frame_probe(1, 0, 0, 101));
+	check_answer("next life", PROBE_WITH(1, {AT_INCARNATION, FRAME_PEER + 1}));
+	check_answer("who does not know us",
+		     PROBE_WITH(2, {AT_INCARNATION, FRAME_PEER + 1}, {AT_TO_INCARNATION, 0}));
+	check_refused("former life", frame_probe(1, 0, 0, 1000), DROP, KERNEL_COUNT_REPLAY);
 	f = PROBE_WITH(0, {AT_INCARNATION, FRAME_PEER + 2});
-	(void)check_answer("stamp 0 of a new life", &f);
-	check_refused("stamp 0 again", &f, DROP, KERNEL_COUNT_REPLAY);
+	check_answer("stamp 0 of a new life", f);
+	check_refused("stamp 0 again", f, DROP, KERNEL_COUNT_REPLAY);
 }
 
 /* ---- at random ---- */
@@ -459,36 +401,27 @@ static void mutate(struct rng *rng, struct frame *f)
 		f->n = 14 + rng_below(rng, size + 20);
 }
 
-/* Whatever is not the same datagram from the same to the same address changes but a counter. */
-static void check_mutation(const struct frame *good, struct frame *f, unsigned int *answers)
+/* Whatever is not the same datagram from the same to the same address changes but a counter.
+ * Returns whether it was answered. */
+static bool check_mutation(const struct frame *good, const struct frame *f)
 {
+	size_t addresses = good->network + (good->v6 ? 8 : 12), udp = good->transport;
 	struct kernel_state was = *rig.state;
 	struct frame out = *f;
-	uint64_t counted = 0;
-	int r = rig_run(&rig, RIG_INGRESS, &out, 1, NULL);
+	int r = rig_run(RIG_INGRESS, &out);
 
-	if (r == ANSWER) {
-		const struct frame *g = good;
-
-		/* payload, ports, length and addresses are those of the good one */
-		assert_memory_equal(f->bytes + g->transport, g->bytes + g->transport, 6);
-		assert_memory_equal(f->bytes + g->transport + 8, g->bytes + g->transport + 8,
-				    KERNEL_PROBE_BYTES);
-		assert_memory_equal(f->bytes + g->network + (g->v6 ? 8 : 12),
-				    g->bytes + g->network + (g->v6 ? 8 : 12), g->v6 ? 32 : 8);
-		assert_int_equal(f->n, out.n);
-		assert_int_equal(f->n, g->n);
-		++*answers;
-		*rig.state = was;
-		return;
+	if (r != ANSWER) {
+		assert_int_equal(check_untouched(f, &out, &was), r == DROP);
+		return false;
 	}
-	assert_int_equal(out.n, f->n);
-	assert_memory_equal(out.bytes, f->bytes, f->n);
-	for (unsigned int i = 0; i < KERNEL_COUNT_COUNT_; i++)
-		counted += rig.state->count[i] - was.count[i];
-	assert_int_equal(counted, r == DROP ? 1 : 0);
-	memcpy(was.count, rig.state->count, sizeof(was.count));
-	assert_memory_equal(&was, rig.state, sizeof(was));
+	/* payload, ports, length and addresses are those of the good one */
+	assert_memory_equal(f->bytes + udp, good->bytes + udp, 6);
+	assert_memory_equal(f->bytes + udp + 8, good->bytes + udp + 8, KERNEL_PROBE_BYTES);
+	assert_memory_equal(f->bytes + addresses, good->bytes + addresses, good->v6 ? 32 : 8);
+	assert_int_equal(f->n, out.n);
+	assert_int_equal(f->n, good->n);
+	*rig.state = was;
+	return true;
 }
 
 TEST(mutations, begin)
@@ -497,25 +430,12 @@ TEST(mutations, begin)
 	struct rng rng = {42};
 
 	for (unsigned int i = 0; i < rounds; i++) {
-		struct frame good, f;
+		struct frame good = frame_probe(1 + (i & 1), i >> 1 & 1, (i >> 2) % 3, 0x1000),
+			     f = good;
 
-		frame_probe(&good, 1 + (i & 1), i >> 1 & 1, (i >> 2) % 3, 0x1000);
-		f = good;
 		mutate(&rng, &f);
-		check_mutation(&good, &f, &answers);
+		answers += check_mutation(&good, &f);
 	}
 	print_message("%u mutations, %u still were the probe and were answered\n", rounds, answers);
 	assert_in_range(answers, 1, rounds / 2);
-}
-
-int main(void)
-{
-	int r = rig_begin(&rig);
-
-	if (r != 0)
-		return r;
-	rig_print(&rig);
-	r = tests_run(NULL, NULL);
-	rig_unload(&rig);
-	return r;
 }

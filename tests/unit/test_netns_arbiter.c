@@ -44,6 +44,8 @@ static int teardown(void **state)
 	return 0;
 }
 
+#define ARBITER_TEST(what) TEST_WITH(what, struct fixture *f, setup, teardown)
+
 static void start(struct fixture *f, char **addresses)
 {
 	f->config.arbiters = addresses;
@@ -52,7 +54,7 @@ static void start(struct fixture *f, char **addresses)
 
 static void pass(struct fixture *f, unsigned int ms)
 {
-	ha_time until = ha_time_add(clock_boot(), ms * USEC_PER_MSEC);
+	ha_time until = in_ms(ms);
 
 	while (ha_time_before(clock_boot(), until)) {
 		net_dispatch(f->net->net, clock_boot());
@@ -72,9 +74,8 @@ static struct arbiter_info info(const struct fixture *f, size_t i)
 
 static void await_state(struct fixture *f, size_t i, enum arbiter_state state)
 {
-	for (int k = 0; k < 2000 && info(f, i).state != state; k++)
+	UNTIL (info(f, i).state == state)
 		pass(f, 10);
-	assert_int_equal(info(f, i).state, state);
 }
 
 /* How many answers the core would hear of, each to a later question. */
@@ -93,10 +94,9 @@ static unsigned int take_heard(struct fixture *f)
 	return n;
 }
 
-TEST(answers, setup, teardown)
+ARBITER_TEST(answers)
 {
 	char *both[] = {"10.0.0.2", "fd00::2", NULL}, *one[] = {"fd00::2", NULL};
-	struct fixture *f = *state;
 	uint64_t asked;
 
 	start(f, both);
@@ -128,12 +128,17 @@ TEST(answers, setup, teardown)
 	assert_int_equal(arbiters_deadline(f->arbiters).us, HA_TIME_NEVER.us);
 }
 
+static void pass_unheeded(struct fixture *f)
+{
+	pass(f, 10);
+	(void)take_heard(f);
+}
+
 /* As routers do: of three pings it answers one. That is measured, and what is missing is asked for
  * again soon. */
-TEST(partly, setup, teardown)
+ARBITER_TEST(partly)
 {
 	char *v4[] = {"10.0.0.2", NULL}, *v6[] = {"fd00::2", NULL};
-	struct fixture *f = *state;
 	uint64_t asked;
 	ha_time begin;
 
@@ -144,10 +149,8 @@ TEST(partly, setup, teardown)
 	start(f, v4);
 	for (int i = 0; i < 2; i++) {
 		await_state(f, 0, ARBITER_ANSWERS);
-		for (int k = 0; k < 500 && info(f, 0).percent == 100; k++) {
-			pass(f, 10);
-			(void)take_heard(f);
-		}
+		for (int k = 0; k < 500 && info(f, 0).percent == 100; k++)
+			pass_unheeded(f);
 		assert_in_range(info(f, 0).percent, 10, 70);
 		f->config.arbiters = v6;
 		arbiters_reload(f->arbiters);
@@ -155,17 +158,13 @@ TEST(partly, setup, teardown)
 	f->config.timing.timeout_us = USEC_PER_SEC;
 	asked = info(f, 0).asked;
 	begin = clock_boot();
-	while (info(f, 0).asked < asked + 60) { /* regularly it would take 12 s */
-		pass(f, 10);
-		(void)take_heard(f);
-	}
-	assert_in_range(ha_time_since(clock_boot(), begin), 0, 9 * USEC_PER_SEC);
+	while (info(f, 0).asked < asked + 60) /* regularly it would take 12 s */
+		pass_unheeded(f);
+	assert_in_range(us_since(begin), 0, 9 * USEC_PER_SEC);
 	f->config.timing.timeout_us = TIMEOUT_US;
 	shell_there(f->net, "nft flush ruleset");
-	for (int k = 0; k < 1000 && info(f, 0).percent < 90; k++) {
-		pass(f, 10);
-		(void)take_heard(f);
-	}
+	for (int k = 0; k < 1000 && info(f, 0).percent < 90; k++)
+		pass_unheeded(f);
 	assert_in_range(info(f, 0).percent, 90, 100);
 }
 
@@ -193,7 +192,7 @@ static struct echo last_question(struct fixture *f)
 /* An answer as a stranger could send it. */
 static void answer_from(struct fixture *f, const char *from, const struct echo *echo)
 {
-	struct sockaddr_in source = {.sin_family = AF_INET}, to = {.sin_family = AF_INET};
+	struct sockaddr_storage source = endpoint(from, 0);
 	uint8_t packet[ECHO_SIZE];
 	int s, sum;
 
@@ -202,21 +201,17 @@ static void answer_from(struct fixture *f, const char *from, const struct echo *
 	sum = packet[2] + 8;
 	packet[2] = (uint8_t)(sum & 0xff);
 	packet[3] = (uint8_t)(packet[3] + (sum >> 8));
-	inet_pton(AF_INET, from, &source.sin_addr);
-	inet_pton(AF_INET, "10.0.0.1", &to.sin_addr);
 	enter(f->net->there);
 	s = socket(AF_INET, SOCK_RAW, IPPROTO_ICMP);
 	enter(f->net->here);
 	assert_int_equal(bind(s, (struct sockaddr *)&source, sizeof source), 0);
-	assert_int_equal(sendto(s, packet, sizeof packet, 0, (struct sockaddr *)&to, sizeof to),
-			 sizeof packet);
+	assert_true(sent_to(s, "10.0.0.1", 0, packet, sizeof packet));
 	close(s);
 }
 
-TEST(strangers, setup, teardown)
+ARBITER_TEST(strangers)
 {
 	char *addresses[] = {"10.0.0.2", NULL};
-	struct fixture *f = *state;
 	struct echo echo, guess;
 
 	shell_there(f->net, "echo 1 >/proc/sys/net/ipv4/icmp_echo_ignore_all &&"
@@ -235,7 +230,7 @@ TEST(strangers, setup, teardown)
 	assert_int_equal(take_heard(f), 0);
 	answer_from(f, "10.0.0.2", &echo);
 	answer_from(f, "10.0.0.2", &echo);
-	for (int i = 0; i < 100 && info(f, 0).answered == 0; i++)
+	UNTIL (info(f, 0).answered > 0)
 		pass(f, 10);
 	pass(f, 50);
 	assert_int_equal(info(f, 0).answered, 1);
@@ -243,10 +238,9 @@ TEST(strangers, setup, teardown)
 }
 
 /* Whatever is cut off, it would answer. */
-TEST(own_address, setup, teardown)
+ARBITER_TEST(own_address)
 {
 	char *addresses[] = {"10.0.0.1", NULL};
-	struct fixture *f = *state;
 
 	start(f, addresses);
 	await_state(f, 0, ARBITER_SILENT);
@@ -256,20 +250,19 @@ TEST(own_address, setup, teardown)
 }
 
 /* `config check` asks as well, also where addresses can be bound that are elsewhere. */
-TEST(config_check, setup, teardown)
+ARBITER_TEST(config_check)
 {
 	static struct config_report report;
 	char *addresses[] = {"10.0.0.1", "10.0.0.2", "10.0.0.3", "fd00::1", "fd00::2", NULL};
-	struct fixture *f = *state;
 
 	shell("echo 1 >/proc/sys/net/ipv4/ip_nonlocal_bind &&"
 	      "echo 1 >/proc/sys/net/ipv6/ip_nonlocal_bind");
 	f->config.arbiters = addresses;
 	config_try_arbiters(&f->config, false, &report);
 	assert_int_equal(report.n, 3);
-	assert_non_null(strstr(report.problem[0].text, "10.0.0.1\" is an address of this machine"));
-	assert_non_null(strstr(report.problem[1].text, "10.0.0.3\" does not answer"));
-	assert_non_null(strstr(report.problem[2].text, "fd00::1\" is an address of this machine"));
+	assert_has(report.problem[0].text, "10.0.0.1\" is an address of this machine");
+	assert_has(report.problem[1].text, "10.0.0.3\" does not answer");
+	assert_has(report.problem[2].text, "fd00::1\" is an address of this machine");
 	/* one is enough to go by them; none is not */
 	report.n = report.errors = 0;
 	config_try_arbiters(&f->config, true, &report);

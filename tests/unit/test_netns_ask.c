@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Whether another host has an address (net_fip_ask()), against the real kernel. Root; see
- * tests/unit/netns.h. The other host has a `struct net` of its own where two ask at once. */
-#include "tests/unit/netns.h"
+/* Whether another host has an address (net_fip_ask()), against the real kernel. The other host has a `struct net` of its own where two ask at once. */
+#include "tests/unit/fip_world.h"
 
 #include "include/resource.h"
 
-#define WAIT_US	    (300 * USEC_PER_MSEC)
-#define QUESTION(c) ((struct net_question){.claim = (c), .wait_us = WAIT_US})
+#define WAIT_US (300 * USEC_PER_MSEC)
+
+static int try_ask(struct net *net, const struct net_fip_config *config, bool claim)
+{
+	const struct net_question question = {.claim = claim, .wait_us = WAIT_US};
+
+	return net_fip_ask(net, 5, config, &question, clock_boot());
+}
 
 static void ask(struct world *w, const char *ip, bool claim)
 {
-	struct net_fip_config config = config_of(ip);
-
-	assert_int_equal(net_fip_ask(w->net, 5, &config, &QUESTION(claim), clock_boot()), 0);
+	assert_int_equal(try_ask(w->net, FIP(ip), claim), 0);
 }
 
 static void expect(struct world *w, enum net_asked asked, const char *text)
@@ -24,12 +27,11 @@ static void expect(struct world *w, enum net_asked asked, const char *text)
 	run_for(w, 10);
 	assert_int_equal(w->log_n, 1);
 	w->log_n = 0;
-	assert_int_equal(net_deadline(w->net).us, HA_TIME_NEVER.us);
+	assert_no_timer(w);
 }
 
 static unsigned int count_questions(const struct world *w, const char *ip, bool claim)
 {
-	const uint8_t left_mac[6] = {2, 0, 0, 0, 0, 1};
 	const struct net_ip target = ip_of(ip);
 	unsigned int n = 0;
 
@@ -49,31 +51,24 @@ static unsigned int count_questions(const struct world *w, const char *ip, bool 
 }
 
 /* One question, or three probes with as much time for the last one as for the others. */
-TEST(nobody, world_setup, world_teardown)
+FAMILY_TEST(nobody)
 {
-	static const char *const ips[] = {"10.0.0.99", "fd00::99"};
-	struct world *w = *state;
-
-	give_addresses(w);
 	run_for(w, 50);
-	for (int i = 0; i < 4; i++) {
+	for (int claim = 0; claim < 2; claim++) {
 		ha_time begin = clock_boot();
 
 		w->trace_n = 0;
-		ask(w, ips[i / 2], i % 2);
+		ask(w, ip, claim);
 		expect(w, NET_ASKED_NOBODY, "");
-		assert_true(ha_time_since(clock_boot(), begin) >= WAIT_US);
-		assert_int_equal(count_questions(w, ips[i / 2], i % 2), i % 2 ? 3 : 1);
-		assert_int_equal(count_questions(w, ips[i / 2], !(i % 2)), 0);
+		assert_true(us_since(begin) >= WAIT_US);
+		assert_int_equal(count_questions(w, ip, claim), claim ? 3 : 1);
+		assert_int_equal(count_questions(w, ip, !claim), 0);
 	}
-	assert_false(is_there("left", "10.0.0.99/24") || is_there("left", "fd00::99/64"));
+	assert_false(on_left(ip));
 }
 
-TEST(somebody, world_setup, world_teardown)
+FIP_TEST(somebody)
 {
-	struct world *w = *state;
-
-	give_addresses(w);
 	run_for(w, 50);
 	for (int i = 0; i < 4; i++) {
 		ask(w, i / 2 ? "fd00::2" : "10.0.0.2", i % 2);
@@ -82,38 +77,29 @@ TEST(somebody, world_setup, world_teardown)
 }
 
 /* An interface without any address of its own: many have only the floating IP. */
-TEST(no_own_address, world_setup, world_teardown)
+BARE_TEST(no_own_address)
 {
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.0.2");
-
-	strcpy(config.interface, "left");
-	shell_there(w, "ip addr add 10.0.0.2/24 dev right");
-	assert_int_equal(net_fip_ask(w->net, 5, &config, &QUESTION(false), clock_boot()), 0);
+	give_there(w, "10.0.0.2");
+	assert_int_equal(try_ask(w->net, FIP("10.0.0.2", .interface = "left"), false), 0);
 	expect(w, NET_ASKED_ANSWERED, RIGHT_MAC);
-	assert_int_equal(inet_pton(AF_INET, "10.0.0.3", &config.address), 1);
-	assert_int_equal(net_fip_ask(w->net, 5, &config, &QUESTION(false), clock_boot()), 0);
+	assert_int_equal(try_ask(w->net, FIP("10.0.0.3", .interface = "left"), false), 0);
 	expect(w, NET_ASKED_NOBODY, "");
 }
 
 /* Two hosts ask at once. Only who claims it is told of by the other. */
 static void check_two(struct world *w, const char *ip, bool here, bool there)
 {
-	struct net_fip_config config = config_of(ip);
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_MS * USEC_PER_MSEC);
 	struct net_event e = {.type = NET_EVENT_STARTED};
 	struct net *other;
 
 	enter(w->there);
 	assert_int_equal(net_new(&other), 0);
-	assert_int_equal(net_fip_ask(other, 5, &config, &QUESTION(there), clock_boot()), 0);
+	assert_int_equal(try_ask(other, FIP(ip), there), 0);
 	enter(w->here);
 	ask(w, ip, here);
-	while (e.type != NET_EVENT_ASKED && ha_time_before(clock_boot(), until)) {
-		turn(w, ha_time_add(clock_boot(), 5 * USEC_PER_MSEC));
+	UNTIL (net_next_event(other, &e) > 0 && e.type == NET_EVENT_ASKED) {
+		turn(w, in_ms(5));
 		net_dispatch(other, clock_boot());
-		while (e.type != NET_EVENT_ASKED && net_next_event(other, &e) > 0)
-			;
 	}
 	assert_int_equal(e.asked, here ? NET_ASKED_CLAIMED : NET_ASKED_NOBODY);
 	assert_string_equal(e.text, here ? LEFT_MAC : "");
@@ -121,17 +107,13 @@ static void check_two(struct world *w, const char *ip, bool here, bool there)
 	net_free(other);
 }
 
-TEST(two, world_setup, world_teardown)
+FIP_TEST(two)
 {
-	struct world *w = *state;
-
-	give_addresses(w);
 	run_for(w, 50);
 	for (int i = 0; i < 8; i++)
-		check_two(w, i / 4 ? "fd00::99" : "10.0.0.99", i & 1, i & 2);
+		check_two(w, i / 4 ? V6 : V4, i & 1, i & 2);
 }
 
-/* A question that nobody could hear, or whose answer may be lost, shows nothing. */
 /* The link is away for a moment while it is asked. A slow kernel may tell that in two messages:
  * then there is no link, and it happens again. */
 static void flicker(struct world *w)
@@ -139,11 +121,11 @@ static void flicker(struct world *w)
 	const struct net_event *e;
 
 	for (int i = 0; i < 20; i++) {
-		while (!net_has_link(w->net, "left"))
+		UNTIL (net_has_link(w->net, "left"))
 			run_for(w, 10);
 		run_for(w, 50);
 		w->log_n = 0;
-		ask(w, "10.0.0.99", true);
+		ask(w, V4, true);
 		shell_there(w, "ip link set right down && ip link set right up");
 		e = await(w, 5, NET_EVENT_ASKED, 0);
 		if (strcmp(e->text, "10.0.0.99: there is no link on left") != 0)
@@ -151,34 +133,33 @@ static void flicker(struct world *w)
 	}
 }
 
-TEST(unconfirmed, world_setup, world_teardown)
+/* A question that nobody could hear, or whose answer may be lost, shows nothing. */
+BARE_TEST(unconfirmed)
 {
-	struct world *w = *state;
 	const struct net_event *e;
 
-	ask(w, "10.0.0.99", true);
+	ask(w, V4, true);
 	expect(w, NET_ASKED_UNCONFIRMED, "10.0.0.99: no active interface is in its subnet");
 	give_addresses(w);
 	run_for(w, 50);
-	ask(w, "10.0.0.99", true);
+	ask(w, V4, true);
 	run_for(w, 30);
-	shell_there(w, "ip link set right down");
+	set_cable(w, false);
 	e = await(w, 5, NET_EVENT_ASKED, 0);
 	assert_int_equal(e->asked, NET_ASKED_UNCONFIRMED);
 	/* the next probe may fail before the kernel has told of the link */
 	assert_true(!strcmp(e->text, "10.0.0.99: there is no link on left") ||
 		    !strcmp(e->text, "10.0.0.99: the question could not be sent on left"));
-	while (net_has_link(w->net, "left"))
+	UNTIL (!net_has_link(w->net, "left"))
 		run_for(w, 10);
 	w->log_n = 0;
-	ask(w, "10.0.0.99", false);
+	ask(w, V4, false);
 	expect(w, NET_ASKED_UNCONFIRMED, "10.0.0.99: there is no link on left");
-	shell_there(w, "ip link set right up");
+	set_cable(w, true);
 	flicker(w);
 	expect(w, NET_ASKED_UNCONFIRMED, "10.0.0.99: the link has changed on left");
-	shell("ip link add none type veth peer name none2 && ip link set none2 up &&"
-	      "ip link set none arp off up &&"
-	      "ip addr add 10.9.0.1/24 dev none");
+	add_interface("none");
+	shell("ip link set none arp off && ip addr add 10.9.0.1/24 dev none");
 	run_for(w, 50);
 	ask(w, "10.9.0.99", false);
 	expect(w, NET_ASKED_UNCONFIRMED, "10.9.0.99: nobody can be asked on none");
@@ -186,17 +167,18 @@ TEST(unconfirmed, world_setup, world_teardown)
 
 /* What is held here is asked for as well. Its rival is no conflict then: the core knows of it. When
  * that one has let go, clients are told at once where the address is. */
-static void check_held(struct world *w, const char *ip, const char *cidr)
+FAMILY_TEST(held)
 {
-	struct net_fip_config config = config_of(ip);
 	unsigned int before;
 
-	assert_int_equal(net_fip_start(w->net, 5, &config, true, clock_boot()), 0);
+	run_for(w, 50);
+	start(w, 5, FIP(ip));
 	await_announcement(w, ip, false, 4); /* the last by itself */
+	take_events(w);
 	w->log_n = 0;
 	ask(w, ip, false);
 	assert_int_equal(await(w, 5, NET_EVENT_ASKED, 0)->asked, NET_ASKED_NOBODY);
-	give_there(w, cidr);
+	give_there(w, ip);
 	ask(w, ip, false);
 	assert_int_equal(await(w, 5, NET_EVENT_ASKED, 1)->asked, NET_ASKED_ANSWERED);
 	assert_string_equal(find_event(w, 5, NET_EVENT_ASKED, 1)->text, RIGHT_MAC);
@@ -204,90 +186,69 @@ static void check_held(struct world *w, const char *ip, const char *cidr)
 	run_for(w, 1000);
 	assert_int_equal(count_announcements(w, ip), before + (w->log_n > 2)); /* one defence */
 	before = count_announcements(w, ip);
-	shell_there(w, "ip addr del %s dev right", cidr);
+	take_there(w, ip);
 	await_announcement(w, ip, false, before);
 	run_for(w, 500);
 	assert_int_equal(count_announcements(w, ip), before + 1);
 	net_announce(w->net, clock_boot());
 	await_announcement(w, ip, false, before + 5);
-	assert_int_equal(net_fip_stop(w->net, 5), 0);
-	w->log_n = 0;
-}
-
-TEST(held, world_setup, world_teardown)
-{
-	struct world *w = *state;
-
-	give_addresses(w);
-	run_for(w, 50);
-	check_held(w, "10.0.0.99", "10.0.0.99/24");
-	check_held(w, "fd00::99", "fd00::99/64");
+	stop(w, 5);
 }
 
 /* A start or stop has an end for it, also if its answer waits to be taken. */
-TEST(ended, world_setup, world_teardown)
+FIP_TEST(ended)
 {
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.0.99");
-
-	give_addresses(w);
 	run_for(w, 50);
-	ask(w, "10.0.0.99", true);
-	assert_int_equal(net_fip_ask(w->net, 5, &config, &QUESTION(true), clock_boot()), -EALREADY);
-	assert_int_equal(net_fip_stop(w->net, 5), 0);
+	ask(w, V4, true);
+	assert_int_equal(try_ask(w->net, FIP(V4), true), -EALREADY);
+	stop(w, 5);
 	expect(w, NET_ASKED_UNCONFIRMED, "");
-	ask(w, "10.0.0.99", true);
-	assert_int_equal(net_fip_start(w->net, 5, &config, true, clock_boot()), 0);
+	ask(w, V4, true);
+	start(w, 5, FIP(V4));
 	await(w, 5, NET_EVENT_STARTED, 0);
 	assert_int_equal(await(w, 5, NET_EVENT_ASKED, 0)->asked, NET_ASKED_UNCONFIRMED);
-	assert_true(is_there("left", "10.0.0.99/24"));
-	assert_int_equal(net_fip_stop(w->net, 5), 0);
+	assert_true(on_left(V4));
+	stop(w, 5);
 }
 
 /* ---- a whole group ---- */
 
-static struct {
-	unsigned int n;
-	uint32_t operation;
-	uint8_t result;
-	char text[NET_TEXT_SIZE];
-} told;
+static struct core_event told;
+static unsigned int n_told;
 
-static void post(const struct core_event *event, void *userdata)
+static void post(const struct core_event *event, void *)
 {
-	(void)userdata;
 	assert_int_equal(event->type, CORE_EVENT_ASKED);
-	told.n++;
-	told.operation = event->asked.operation;
-	told.result = event->asked.result;
-	(void)snprintf(told.text, sizeof told.text, "%s", event->asked.text);
+	n_told++;
+	told = *event;
+	told.asked.text = text_of("%s", event->asked.text);
 }
 
-static void ask_group(struct world *w, struct resources *resources, uint32_t operation)
+static void changed(bool, void *)
+{
+}
+
+/* Returns the one result. */
+static uint8_t ask_group(struct world *w, struct resources *resources, uint32_t operation)
 {
 	const struct core_action action = {
 		.type = CORE_ACTION_ASK,
 		.ask = {.operation = operation, .group = 0, .wait_us = WAIT_US}};
 
-	told.n = 0;
+	n_told = 0;
 	resources_ask(resources, &action);
-	for (int i = 0; i < 1000 && told.n == 0; i++) {
-		(void)poll(&(struct pollfd){.fd = net_fd(w->net), .events = POLLIN}, 1, 10);
+	UNTIL (n_told > 0) {
+		(void)readable(net_fd(w->net), 10);
 		net_dispatch(w->net, clock_boot());
 		resources_dispatch(resources);
 	}
-	assert_int_equal(told.n, 1);
-	assert_int_equal(told.operation, operation);
-}
-
-static void changed(bool addresses, void *userdata)
-{
-	(void)addresses;
-	(void)userdata;
+	assert_int_equal(n_told, 1);
+	assert_int_equal(told.asked.operation, operation);
+	return told.asked.result;
 }
 
 /* The worst answer of its addresses is that of the group, and that of other groups is none. */
-TEST(group, world_setup, world_teardown)
+FIP_TEST(group)
 {
 	static const char text[] =
 		"cluster = { name = \"c\"; arbiter = \"10.0.0.254\"; };\n"
@@ -298,7 +259,6 @@ TEST(group, world_setup, world_teardown)
 		" { name = \"y\"; type = \"fip\"; address = \"fd00::99\"; } ); },"
 		" { name = \"h\"; resources = ("
 		" { name = \"z\"; type = \"fip\"; address = \"10.0.0.2\"; } ); } );\n";
-	struct world *w = *state;
 	struct config_report report;
 	struct config *config = NULL;
 	struct resources *resources = NULL;
@@ -308,24 +268,19 @@ TEST(group, world_setup, world_teardown)
 		.post = post,
 		.network_changed = changed};
 
-	give_addresses(w);
 	run_for(w, 50);
 	assert_int_equal(config_load_text("test", text, &config, &report), 0);
 	assert_string_equal(resource_types[0]->name, "fip");
 	host.config = config;
 	assert_int_equal(resources_new(&host, "/tmp", &resources), 0);
-	ask_group(w, resources, 7);
-	assert_int_equal(told.result, ASKED_NOBODY);
-	give_there(w, "fd00::99/64");
-	ask_group(w, resources, 8);
-	assert_int_equal(told.result, ASKED_ANSWERED);
-	assert_string_equal(told.text, RIGHT_MAC);
+	assert_int_equal(ask_group(w, resources, 7), ASKED_NOBODY);
+	give_there(w, V6);
+	assert_int_equal(ask_group(w, resources, 8), ASKED_ANSWERED);
+	assert_string_equal(told.asked.text, RIGHT_MAC);
 	shell("ip addr del 10.0.0.1/24 dev left");
-	ask_group(w, resources, 9);
-	assert_int_equal(told.result, ASKED_ANSWERED); /* that is certain */
-	shell_there(w, "ip addr del fd00::99/64 dev right");
-	ask_group(w, resources, 10);
-	assert_int_equal(told.result, ASKED_UNCONFIRMED);
+	assert_int_equal(ask_group(w, resources, 9), ASKED_ANSWERED); /* that is certain */
+	take_there(w, V6);
+	assert_int_equal(ask_group(w, resources, 10), ASKED_UNCONFIRMED);
 	resources_free(resources);
 	config_free(config);
 }

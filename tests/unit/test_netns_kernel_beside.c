@@ -1,114 +1,71 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The lease in the kernel beside others who use tc, and who forward through this node. Everything
- * is run twice: with tcx, if this kernel has it, and as on kernels without.
+ * The lease in the kernel beside others who use tc, who make interfaces, and who forward through
+ * this node. All is run twice: with tcx, if this kernel has it, and as on kernels without.
  */
-#include "tests/unit/kernel_fip.h"
+#include "tests/unit/kernel_world.h"
 
-#include <bpf/bpf.h>
-
-static void look(struct kernel_world *k)
+/* Returns on how many interfaces it has put programs. */
+static int look(struct kernel_world *k)
 {
-	char error[HB_ERROR_SIZE];
+	int r = hb_kernel_look(k->kernel, k->error);
 
-	if (hb_kernel_look(k->kernel, error) < 0)
-		fail_msg("%s", error);
-}
-
-static void check_silent(struct kernel_world *k)
-{
-	assert_false(pinged(k, FIP4, false, "0.3"));
-	assert_false(pinged(k, FIP4, true, "0.3"));
-	assert_false(pinged(k, FIP6, false, "0.3"));
-	assert_false(pinged(k, FIP6, true, "0.3"));
-}
-
-static unsigned int announced(struct kernel_world *k)
-{
-	unsigned int before = count_announcements(k->w, "10.0.0.1");
-
-	send_announcement(FIP4);
-	send_announcement(FIP6);
-	send_announcement("10.0.0.1"); /* all before this have come when it has */
-	(void)await_announcement(k->w, "10.0.0.1", false, before);
-	return count_announcements(k->w, FIP4) + count_announcements(k->w, FIP6);
+	if (r < 0)
+		fail_msg("%s", k->error);
+	return r;
 }
 
 /* ---- an ingress qdisc ---- */
 
 /* It was there first: clsact cannot be made beside it, and it has no hook for what goes out. */
-TEST(ingress_qdisc, kw_setup_bare, kw_teardown)
+BARE_TEST(ingress_qdisc)
 {
-	struct kernel_world *k = *state;
-	struct hb_kernel_config config = kw_config(k);
 	struct hb_kernel_problem problem;
-	char error[HB_ERROR_SIZE] = "";
 	int r;
 
 	kw_addresses(k, "left", "right");
 	shell("tc qdisc add dev left ingress");
-	assert_int_equal(hb_kernel_new(&config, &k->kernel, error), 0);
-	r = hb_kernel_attach(k->kernel, error);
+	assert_int_equal(kw_new(k), 0);
+	r = kw_attach(k);
 	add_fips(k);
-	check_silent(k);
+	check_dark(k);
 	if (kw_tcx()) {
 		assert_int_equal(r, 1);
-		assert_int_equal(announced(k), 0);
+		assert_int_equal(announce(k), 0);
 		assert_int_equal(hb_kernel_problem(k->kernel, 0, &problem), 0);
 	} else {
 		assert_true(r < 0);
-		print_message("  %s\n", error);
 		assert_int_equal(hb_kernel_interfaces(k->kernel), 0);
 		assert_int_equal(hb_kernel_problem(k->kernel, 0, &problem), 1);
 		assert_string_equal(problem.interface, "left");
-		assert_string_equal(problem.text, error);
-		assert_non_null(strstr(error, "left: only incoming packets are filtered"));
+		assert_string_equal(problem.text, k->error);
+		assert_has(k->error, "left: only incoming packets are filtered");
 		shell("tc qdisc del dev left ingress"); /* and it is gone */
 		look(k);
 		assert_int_equal(hb_kernel_problem(k->kernel, 0, &problem), 0);
-		assert_int_equal(announced(k), 0);
+		assert_int_equal(announce(k), 0);
 		shell("tc qdisc del dev left clsact; tc qdisc add dev left ingress");
 		look(k);
 	}
-	check_silent(k);
-	assert_true(hb_kernel_detach(error) >= 0);
+	check_dark(k);
+	assert_true(hb_kernel_detach(k->error) >= 0);
 	shell("tc qdisc show dev left | grep -q ingress");
 }
 
 /* ---- filters of others before ours ---- */
 
-/* A classifier that lets everything pass, and no other program see it. */
-static int accepting_program(void)
-{
-	const struct bpf_insn code[] = {
-		{.code = BPF_ALU64 | BPF_MOV | BPF_K, .dst_reg = 0, .imm = 0 /* TC_ACT_OK */},
-		{.code = BPF_JMP | BPF_EXIT},
-	};
-	int fd = bpf_prog_load(BPF_PROG_TYPE_SCHED_CLS, "foreign", "GPL", code, 2, NULL);
-
-	assert_true(fd >= 0);
-	return fd;
-}
-
-/* First of all, both ways. */
+/* First of all, both ways, a classifier that lets everything pass, and no other program see it. */
 static void put_before(void)
 {
-	for (int way = 0; way < 2; way++) {
-		struct kernel_hook hook = {.index = (int)if_nametoindex("left"), .egress = way > 0};
-		struct bpf_tc_hook at = {.sz = sizeof at,
-					 .ifindex = hook.index,
-					 .attach_point = way ? BPF_TC_EGRESS : BPF_TC_INGRESS};
-		struct bpf_tc_opts filter = {.sz = sizeof filter, .priority = 1};
-		int fd = accepting_program(), r;
+	for (int egress = 0; egress < 2; egress++) {
+		struct kernel_hook hook = {.index = (int)if_nametoindex("left"), .egress = egress};
 
-		if (kw_tcx()) {
-			r = kernel_tcx_attach(&hook, &(struct kernel_seat){}, fd);
-		} else {
-			filter.prog_fd = fd;
-			r = bpf_tc_attach(&at, &filter);
-		}
-		assert_int_equal(r, 0);
-		close(fd);
+		if (kw_tcx())
+			assert_int_equal(kernel_tcx_attach(&hook, &(struct kernel_seat){},
+							   foreign_program(TC_ACT_OK)),
+					 0);
+		else
+			foreign_filter(egress, 0, 1, TC_ACT_OK);
 	}
 }
 
@@ -126,30 +83,28 @@ static unsigned int raised(struct kernel_world *k, int *ret_error)
 	return n;
 }
 
-TEST(put_before, kw_setup, kw_teardown)
+KERNEL_TEST(put_before)
 {
-	struct kernel_world *k = *state;
 	int error = 0;
 
 	add_fips(k);
-	check_silent(k);
+	check_dark(k);
 	put_before();
-	assert_true(pinged(k, FIP4, false, "20")); /* so it is not merely for show */
+	check_ping(k, V4, false, true); /* so it is not merely for show */
 	look(k);
-	check_silent(k);
-	assert_int_equal(announced(k), 0);
+	check_dark(k);
+	assert_int_equal(announce(k), 0);
 	assert_int_equal(raised(k, &error), 1);
 	look(k);
 	assert_int_equal(raised(k, &error), 0);
-	(void)kw_ask_plain(k, 1, 0);
+	ASK(k);
 	lease_for(k, 1, LONG_US);
-	assert_true(pinged(k, FIP4, false, "20"));
+	check_ping(k, V4, false, true);
 }
 
 /* Who comes back again and again is let alone, and that is said. */
-TEST(no_endless_fight, kw_setup, kw_teardown)
+KERNEL_TEST(no_endless_fight)
 {
-	struct kernel_world *k = *state;
 	struct hb_kernel_problem problem;
 	unsigned int n = 0;
 	int error = 0;
@@ -173,29 +128,108 @@ TEST(no_endless_fight, kw_setup, kw_teardown)
 	assert_int_equal(error, 0);
 }
 
-/* ---- what others take away ---- */
+/* ---- interfaces that come, and what others take away ---- */
 
-TEST(told_by_netlink, kw_setup, kw_teardown)
+/* Called a0 and b0, and so on. */
+static void add_pairs(int n)
 {
-	struct kernel_world *k = *state;
+	for (int i = 0; i < n; i++)
+		shell("ip link add a%d type veth peer name b%d", i, i);
+}
 
+/* In so many turns. */
+static int healed(struct kernel_world *k, int turns)
+{
+	int n = 0;
+
+	while (turns-- > 0)
+		n += look(k);
+	return n;
+}
+
+/* How many of them carry our program at ingress. */
+static unsigned int carrying(const struct kernel_world *k)
+{
+	struct if_nameindex *list = if_nameindex();
+	unsigned int n = 0;
+
+	assert_non_null(list);
+	for (struct if_nameindex *i = list; i->if_index; i++)
+		n += kw_program_at(i->if_name, false) ==
+		     (int)k->kernel->program[PROGRAM_INGRESS].id;
+	if_freenameindex(list);
+	return n;
+}
+
+KERNEL_TEST(new_ones_at_once)
+{
+	assert_int_equal(look(k), 0);
+	add_pairs(6);
+	assert_int_equal(look(k), 12);
+	assert_int_equal(hb_kernel_interfaces(k->kernel), 13);
+	assert_int_equal(carrying(k), 13);
+	assert_int_equal(look(k), 0);
+	shell("ip link del a3");
+	assert_int_equal(look(k), 0);
+	assert_int_equal(hb_kernel_interfaces(k->kernel), 11);
+	shell("ip link add a3 type veth peer name b3");
+	assert_int_equal(look(k), 2);
+	ASK(k);
+}
+
+/* What somebody takes away comes back within one round. */
+KERNEL_TEST(others_in_turn)
+{
+	add_pairs(6);
+	assert_int_equal(look(k), 12);
+	kw_take_away("left", "clsact");
+	kw_take_away("b5", "clsact");
+	kw_take_away("a2", "egress");
+	assert_int_equal(healed(k, 13), 3);
+	assert_int_equal(carrying(k), 13);
+	ASK(k);
+}
+
+/* One that matters is looked at whatever the turn. */
+KERNEL_TEST(touched)
+{
+	add_pairs(6);
+	assert_int_equal(look(k), 12);
+	while (hb_kernel_changed(k->kernel))
+		assert_int_equal(look(k), 0);
+	for (unsigned int i = 0; i < 5; i++) {
+		kw_take_away("b5", "egress");
+		hb_kernel_touch(k->kernel, (int)if_nametoindex("b5"));
+		assert_int_equal(look(k), 1);
+	}
+}
+
+/* Also one that was made again with the number of another: its turn comes. */
+KERNEL_TEST(index_again)
+{
+	shell("ip link add x index 7000 type veth peer name y index 7001");
+	assert_int_equal(look(k), 2);
+	shell("ip link del x && ip link add x index 7000 type veth peer name y index 7001");
+	assert_int_equal(healed(k, 4), 2);
+	assert_int_equal(carrying(k), 3);
+}
+
+KERNEL_TEST(told_by_netlink)
+{
 	look(k);
 	while (hb_kernel_changed(k->kernel)) /* what we did ourselves */
 		look(k);
 	add_fips(k);
-	for (int i = 0; i < 8; i++) /* so that turns alone would take long */
-		shell("ip link add a%d type veth peer name b%d", i, i);
+	add_pairs(8); /* so that turns alone would take long */
 	while (hb_kernel_changed(k->kernel))
 		look(k);
 	for (int i = 0; i < 5; i++) {
-		struct pollfd p = {.fd = hb_kernel_fd(k->kernel), .events = POLLIN};
-
 		shell("tc qdisc add dev left clsact 2>/dev/null; tc qdisc del dev left clsact");
-		assert_int_equal(poll(&p, 1, PATIENCE_MS), 1);
+		assert_true(readable(hb_kernel_fd(k->kernel), PATIENCE_MS));
 		assert_true(hb_kernel_changed(k->kernel));
 		look(k);
 		assert_int_equal(hb_kernel_interfaces(k->kernel), 17);
-		check_silent(k);
+		check_dark(k);
 	}
 }
 
@@ -219,100 +253,57 @@ static int build_bridge(struct kernel_world *k)
 	return guest;
 }
 
-static bool guest_pings(struct kernel_world *k, int guest, const char *ip, const char *wait)
-{
-	char command[128];
-	bool ok;
-
-	snprintf(command, sizeof command, "ping -c 1 -W %s %s >/dev/null 2>&1", wait, ip);
-	enter(guest);
-	ok = system(command) == 0;
-	enter(k->w->here);
-	return ok;
-}
-
-static void protect_on_bridge(struct kernel_world *k, const char *ip)
-{
-	struct net_ip address = ip_of(ip);
-
-	assert_int_equal(hb_kernel_protect(k->kernel, address.family, address.bytes), 0);
-	shell("ip addr add %s/%d dev br0 %s", ip, address.family == AF_INET ? 24 : 64,
-	      address.family == AF_INET ? "" : "nodad");
-}
-
 /* The other host is the new owner; here the addresses are still there, without a lease. */
-TEST(guests, kw_setup, kw_teardown)
+KERNEL_TEST(guests)
 {
-	struct kernel_world *k = *state;
 	int guest = build_bridge(k);
 
 	look(k);
-	protect_on_bridge(k, FIP4);
-	protect_on_bridge(k, FIP6);
-	assert_false(guest_pings(k, guest, FIP4, "0.3"));
-	assert_false(guest_pings(k, guest, FIP6, "0.3"));
-	check_silent(k);
+	add_fip(k, "br0", V4);
+	add_fip(k, "br0", V6);
+	assert_false(pings(k, guest, V4, false));
+	assert_false(pings(k, guest, V6, false));
+	check_dark(k);
 	shell_there(k->w,
-		    "ip addr add " FIP4 "/24 dev right && ip addr add " FIP6 "/64 dev right nodad");
+		    "ip addr add " V4 "/24 dev right && ip addr add " V6 "/64 dev right nodad");
 	enter(guest);
 	shell("ip neigh flush all nud all");
 	enter(k->w->here);
-	assert_true(guest_pings(k, guest, FIP4, "20"));
-	assert_true(guest_pings(k, guest, FIP6, "20"));
-	(void)kw_ask_plain(k, 1, 0); /* the bridge answers for us */
-	(void)kw_ask_plain(k, 1, 1);
+	assert_true(pings(k, guest, V4, true));
+	assert_true(pings(k, guest, V6, true));
+	kw_ask_both(k); /* the bridge answers for us */
 	close(guest);
 }
 
 /* A guest that knows the old owner learns of the new one by what that announces. */
-TEST(guest_hears_announcement, kw_setup, kw_teardown)
+KERNEL_TEST(guest_hears_announcement)
 {
-	struct kernel_world *k = *state;
 	int guest = build_bridge(k);
-	char command[] = "ip neigh show " FIP4 " | grep -q " RIGHT_MAC;
-	uint8_t arp[PACKET_ARP_SIZE];
-	static const uint8_t mac[6] = {2, 0, 0, 0, 0, 2};
-	struct sockaddr_ll to = {.sll_family = AF_PACKET,
-				 .sll_protocol = htons(ETH_P_ARP),
-				 .sll_halen = 6,
-				 .sll_addr = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
-	struct net_ip ip = ip_of(FIP4);
-	int fd, r;
 
 	look(k);
 	lease_for(k, 1, LONG_US);
-	protect_on_bridge(k, FIP4);
-	assert_true(guest_pings(k, guest, FIP4, "20"));
+	add_fip(k, "br0", V4);
+	assert_true(pings(k, guest, V4, true));
 	lease_for(k, 2, 0);
-	packet_build_arp(arp, PACKET_ARP_ANNOUNCE_REQUEST, &ip, mac);
-	enter(k->w->there);
-	to.sll_ifindex = (int)if_nametoindex("right");
-	fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	assert_int_equal(sendto(fd, arp, sizeof arp, 0, (struct sockaddr *)&to, sizeof to),
-			 sizeof arp);
-	close(fd);
+	claim_from_there(k->w, V4);
 	enter(guest);
-	r = system(command);
+	shell("ip neigh show " V4 " | grep -q " RIGHT_MAC);
 	enter(k->w->here);
-	assert_int_equal(r, 0);
 	close(guest);
 }
 
 /* A port that leaves its bridge is an interface like any other. */
-TEST(port_leaves, kw_setup, kw_teardown)
+KERNEL_TEST(port_leaves)
 {
-	struct kernel_world *k = *state;
-	struct kernel_hook hook = {.index = (int)if_nametoindex("left"), .link_layer = true};
-
 	close(build_bridge(k));
 	look(k);
-	assert_int_equal(kernel_hook_query(&hook), 0);
+	assert_int_equal(kw_program_at("left", false), 0);
 	shell("ip link del br0 && ip addr add 10.0.0.1/24 dev left");
 	assert_true(hb_kernel_changed(k->kernel));
 	look(k);
-	assert_true(kernel_hook_query(&hook) > 0);
+	assert_true(kw_program_at("left", false) > 0);
 	add_fips(k);
-	check_silent(k);
+	check_dark(k);
 }
 
 int main(void)

@@ -6,21 +6,12 @@
  */
 #include "tests/unit/kernel_rig.h"
 
-#include "hb/bpf/writer.h"
-#include "tests/unit/test.h"
-
-#include <fcntl.h>
 #include <linux/if_tun.h>
 #include <linux/virtio_net.h>
 #include <net/if.h>
-#include <poll.h>
-#include <stdarg.h>
 #include <sys/ioctl.h>
 #include <sys/uio.h>
 
-#define PATIENCE_MS 60000 /* for what must happen: a loaded machine may be slow */
-
-static struct rig rig;
 static uint64_t stamp;
 
 static const uint8_t mac[6] = {2, 0, 0, 0, 0, 10};
@@ -30,12 +21,6 @@ struct device {
 	unsigned int index;
 	bool l3, header; /* header: struct virtio_net_hdr before each packet */
 };
-
-static void shell(const char *command)
-{
-	if (system(command) != 0)
-		fail_msg("failed: %s", command);
-}
 
 static void attach(const struct device *d, enum bpf_tc_attach_point where, enum rig_program program)
 {
@@ -53,25 +38,18 @@ static struct device device_new(const char *name, short flags)
 {
 	struct device d = {.l3 = flags & IFF_TUN, .header = flags & IFF_VNET_HDR};
 	struct ifreq request = {.ifr_flags = (short)(flags | IFF_NO_PI)};
-	char command[256];
 
 	frame_state(rig.state);
 	d.fd = open("/dev/net/tun", O_RDWR | O_CLOEXEC | O_NONBLOCK);
-	assert_true(d.fd >= 0);
+	if (d.fd < 0)
+		skip();
 	(void)snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", name);
 	assert_int_equal(ioctl(d.fd, TUNSETIFF, &request), 0);
-	if (d.header) {
-		unsigned int offloads = TUN_F_CSUM; /* sums may be left to us */
-
-		assert_int_equal(ioctl(d.fd, TUNSETOFFLOAD, offloads), 0);
-	}
+	if (d.header) /* sums may be left to us */
+		assert_int_equal(ioctl(d.fd, TUNSETOFFLOAD, TUN_F_CSUM), 0);
 	d.index = if_nametoindex(name);
-	(void)snprintf(command, sizeof(command),
-		       "echo 1 >/proc/sys/net/ipv6/conf/%s/disable_ipv6 && %s%s%s"
-		       "ip link set %s up",
-		       name, d.l3 ? "" : "ip link set ", d.l3 ? "" : name,
-		       d.l3 ? "" : " address 02:00:00:00:00:0a && ", name);
-	shell(command);
+	shell("echo 1 >/proc/sys/net/ipv6/conf/%s/disable_ipv6", name);
+	shell("ip link set %s %s up", name, d.l3 ? "" : "address 02:00:00:00:00:0a");
 	attach(&d, BPF_TC_INGRESS, d.l3 ? RIG_INGRESS_L3 : RIG_INGRESS);
 	attach(&d, BPF_TC_EGRESS, d.l3 ? RIG_EGRESS_L3 : RIG_EGRESS);
 	return d;
@@ -94,10 +72,9 @@ static void device_read(const struct device *d, struct frame *ret, struct virtio
 	struct virtio_net_hdr ignored;
 	struct iovec parts[2] = {{header ? header : &ignored, sizeof(ignored)},
 				 {ret->bytes, sizeof(ret->bytes)}};
-	struct pollfd poll_fd = {.fd = d->fd, .events = POLLIN};
 	ssize_t n;
 
-	if (poll(&poll_fd, 1, PATIENCE_MS) != 1)
+	if (!readable(d->fd, PATIENCE_MS))
 		fail_msg("nothing was sent");
 	n = readv(d->fd, d->header ? parts : parts + 1, d->header ? 2 : 1);
 	assert_true(n > 0);
@@ -107,9 +84,8 @@ static void device_read(const struct device *d, struct frame *ret, struct virtio
 /* A probe for this device. */
 static struct frame device_probe(const struct device *d, uint8_t link, unsigned int tags)
 {
-	struct frame f;
+	struct frame f = frame_probe(1, link, tags, ++stamp);
 
-	frame_probe(&f, 1, link, tags, ++stamp);
 	memcpy(f.bytes, mac, sizeof(mac));
 	if (d->l3) {
 		memmove(f.bytes, f.bytes + f.network, f.n - f.network);
@@ -120,29 +96,13 @@ static struct frame device_probe(const struct device *d, uint8_t link, unsigned 
 	return f;
 }
 
-static void check_answer(const struct frame *probe, const struct frame *got)
-{
-	struct frame is = *probe, want;
-	uint64_t token;
-
-	assert_int_equal(got->n, probe->n);
-	memcpy(is.bytes, got->bytes, got->n);
-	token = get_be(frame_payload(&is) + AT_TOKEN, 8);
-	assert_in_range(token & KERNEL_TIME_MASK, 1, rig_now_us());
-	want = rig_expected(rig.state, probe, token, KERNEL_FLAG_GONE);
-	for (size_t i = 0; i < got->n; i++)
-		if (got->bytes[i] != want.bytes[i])
-			fail_msg("byte %zu of the answer is %02x, not %02x", i, got->bytes[i],
-				 want.bytes[i]);
-}
-
 static void check_probe(const struct device *d, uint8_t link, unsigned int tags)
 {
 	struct frame probe = device_probe(d, link, tags), got;
 
 	device_write(d, &probe, NULL);
 	device_read(d, &got, NULL);
-	check_answer(&probe, &got);
+	assert_int_equal(check_bytes("device", &probe, &got, 1), KERNEL_FLAG_GONE);
 }
 
 /* ---- tests ---- */
@@ -197,7 +157,7 @@ TEST(no_link_layer)
  */
 static void check_partial(const struct device *d, uint8_t link)
 {
-	struct frame probe = device_probe(d, link, 0), is = probe, got;
+	struct frame probe = device_probe(d, link, 0), is = probe, got = probe;
 	struct virtio_net_hdr header = {.flags = VIRTIO_NET_HDR_F_NEEDS_CSUM,
 					.csum_start = (uint16_t)probe.transport,
 					.csum_offset = 6},
@@ -215,11 +175,8 @@ static void check_partial(const struct device *d, uint8_t link)
 	assert_int_equal(back.flags & VIRTIO_NET_HDR_F_NEEDS_CSUM, VIRTIO_NET_HDR_F_NEEDS_CSUM);
 	assert_int_equal(back.csum_start, probe.transport);
 	assert_int_equal(get_be(got.bytes + probe.transport + 6, 2), pseudo);
-	is = probe;
-	memcpy(is.bytes, got.bytes, got.n);
-	frame_sums(&is, false); /* as the device does */
-	memcpy(got.bytes, is.bytes, got.n);
-	check_answer(&probe, &got);
+	frame_sums(&got, false); /* as the device does */
+	assert_int_equal(check_bytes("device", &probe, &got, 1), KERNEL_FLAG_GONE);
 }
 
 TEST(partial_sums)
@@ -251,29 +208,16 @@ TEST(fragments_of_memory)
 
 			assert_int_equal(writev(d.fd, parts, 3), f.n);
 			device_read(&d, &got, NULL);
-			check_answer(&f, &got);
+			assert_int_equal(check_bytes("device", &f, &got, 1), KERNEL_FLAG_GONE);
 		}
 	}
 	close(d.fd);
 }
 
-static int udp_from(const char *address)
-{
-	struct sockaddr_in a = {.sin_family = AF_INET};
-	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-
-	assert_int_equal(inet_pton(AF_INET, address, &a.sin_addr), 1);
-	assert_int_equal(bind(fd, (struct sockaddr *)&a, sizeof(a)), 0);
-	return fd;
-}
-
 static void send_text(int fd, const char *text)
 {
-	struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(9)};
-
-	assert_int_equal(inet_pton(AF_INET, "10.9.9.1", &to.sin_addr), 1);
 	/* what a filter drops is an error, or none */
-	(void)!sendto(fd, text, strlen(text), 0, (struct sockaddr *)&to, sizeof(to));
+	(void)sent_to(fd, "10.9.9.1", 9, text, strlen(text));
 }
 
 /* What the stack itself sends from a protected address; and from another, which always goes. */
@@ -281,21 +225,19 @@ TEST(sent_without_lease)
 {
 	static const uint8_t fip[16] = {[10] = 0xff, [11] = 0xff, [12] = 10, 9, 9, 9};
 	struct device d = device_new("hftun", IFF_TUN);
-	const __u32 one = 1;
 	struct frame got;
 	int from_fip, from_other;
 
 	shell("ip addr add 10.9.9.9/24 dev hftun && ip addr add 10.9.9.8/24 dev hftun");
-	from_fip = udp_from("10.9.9.9");
-	from_other = udp_from("10.9.9.8");
-	lease_hint_set(rig.state, fip);
-	assert_int_equal(bpf_map_update_elem(rig.addresses, fip, &one, BPF_ANY), 0);
+	from_fip = socket_at(SOCK_DGRAM, "10.9.9.9", 0);
+	from_other = socket_at(SOCK_DGRAM, "10.9.9.8", 0);
+	rig_protect(fip, 1);
 	send_text(from_fip, "without");
 	send_text(from_other, "other");
 	device_read(&d, &got, NULL);
 	assert_memory_equal(got.bytes + 28, "other", 5);
 	assert_int_equal(rig.state->count[KERNEL_COUNT_DROPPED_OUT], 1);
-	lease_set_word(rig.state, 1, rig_now_us() + 600000000, 1, 1);
+	lease_set_word(rig.state, 1, clock_boot().us + 600000000, 1, 1);
 	send_text(from_fip, "leased");
 	device_read(&d, &got, NULL);
 	assert_memory_equal(got.bytes + 28, "leased", 6);
@@ -304,21 +246,4 @@ TEST(sent_without_lease)
 	close(from_fip);
 	close(from_other);
 	close(d.fd);
-}
-
-int main(void)
-{
-	int r;
-
-	if (access("/dev/net/tun", W_OK) < 0) {
-		fprintf(stderr, "SKIPPED: needs /dev/net/tun\n");
-		return 77;
-	}
-	(void)libbpf_set_print(NULL);
-	r = rig_begin(&rig);
-	if (r != 0)
-		return r;
-	r = tests_run(NULL, NULL);
-	rig_unload(&rig);
-	return r;
 }

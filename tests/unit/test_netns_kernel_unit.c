@@ -3,19 +3,14 @@
 
 #include "include/proc.h"
 #include "tests/unit/kernel_world.h"
-#include "tests/unit/test.h"
 
 #include <bpf/bpf.h>
-#include <fcntl.h>
 #include <sys/mount.h>
-#include <sys/stat.h>
-
-#define LONG_US (60 * USEC_PER_SEC)
 
 struct unit {
-	char folder[64], program[96]; /* a BPF file system */
-	int home, cgroup;	      /* of this process at first, and that of the unit */
-	char name[32];
+	const char *program; /* in the scratch folder, which is a BPF file system */
+	int home, cgroup;    /* of this process at first, and that of the unit */
+	const char *name;
 };
 
 static struct unit unit;
@@ -33,22 +28,15 @@ static bool join(int cgroup)
 /* Containers may have no cgroups of their own. */
 static bool allowed(void)
 {
+	scratch_new(NULL);
 	unit.home = proc_open_cgroup(getpid());
-	(void)snprintf(unit.name, sizeof unit.name, "hf-unit-%d", (int)getpid());
-	(void)snprintf(unit.folder, sizeof unit.folder, "/tmp/hf-unit-XXXXXX");
-	if (unit.home < 0 || mkdirat(unit.home, unit.name, 0755) < 0 || !mkdtemp(unit.folder))
+	unit.name = text_of("hf-unit-%d", (int)getpid());
+	unit.program = in_scratch("unit");
+	if (unit.home < 0 || mkdirat(unit.home, unit.name, 0755) < 0)
 		return false;
-	(void)snprintf(unit.program, sizeof unit.program, "%s/unit", unit.folder);
 	unit.cgroup = openat(unit.home, unit.name, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	return unit.cgroup >= 0 && mount("bpf", unit.folder, "bpf", 0, NULL) == 0 &&
+	return unit.cgroup >= 0 && mount("bpf", scratch, "bpf", 0, NULL) == 0 &&
 	       join(unit.cgroup) && join(unit.home);
-}
-
-static void clean(void)
-{
-	(void)umount(unit.folder);
-	(void)rmdir(unit.folder);
-	(void)unlinkat(unit.home, unit.name, AT_REMOVEDIR);
 }
 
 static void put(enum bpf_attach_type way)
@@ -61,28 +49,21 @@ static void put(enum bpf_attach_type way)
 }
 
 /* A socket of the unit's, in another port than the agent's. */
-static int unit_socket(uint16_t port)
+static int unit_socket(void)
 {
-	struct sockaddr_in a = {.sin_family = AF_INET, .sin_port = htons(port)};
 	int fd;
 
 	assert_true(join(unit.cgroup));
-	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	fd = socket_at(SOCK_DGRAM, "0.0.0.0", 7777);
 	assert_true(join(unit.home));
-	assert_true(fd >= 0);
-	assert_int_equal(bind(fd, (struct sockaddr *)&a, sizeof a), 0);
 	return fd;
 }
 
-static bool passes(int from, int to, const char *address, uint16_t port, int ms)
+static bool passes(int from, int to, const char *ip, uint16_t port, int ms)
 {
-	struct sockaddr_in a = {.sin_family = AF_INET, .sin_port = htons(port)};
-	struct pollfd p = {.fd = to, .events = POLLIN};
 	char byte = 'x';
 
-	assert_int_equal(inet_pton(AF_INET, address, &a.sin_addr), 1);
-	return sendto(from, &byte, 1, 0, (struct sockaddr *)&a, sizeof a) == 1 &&
-	       poll(&p, 1, ms) == 1 && recv(to, &byte, 1, 0) == 1;
+	return sent_to(from, ip, port, &byte, 1) && readable(to, ms) && recv(to, &byte, 1, 0) == 1;
 }
 
 /* To others, from them, and within the machine; by its own address, which no lease is about. */
@@ -98,29 +79,27 @@ static void check_traffic(struct kernel_world *k, int ours, bool flows)
 	(void)close(other);
 }
 
-TEST(ends_with_the_lease, kw_setup, kw_teardown)
+KERNEL_TEST(ends_with_the_lease)
 {
-	struct kernel_world *k = *state;
-	char error[HB_ERROR_SIZE] = "";
 	int ours;
 
 	assert_int_equal(hb_kernel_holds(k->kernel, unit.cgroup), 0);
 	for (int i = 0; i < 2; i++) /* the next agent does it again */
-		if (hb_kernel_offer(k->kernel, unit.program, error) < 0)
-			fail_msg("%s", error);
+		if (hb_kernel_offer(k->kernel, unit.program, k->error) < 0)
+			fail_msg("%s", k->error);
 	put(BPF_CGROUP_INET_INGRESS);
 	assert_int_equal(hb_kernel_holds(k->kernel, unit.cgroup), 0);
 	put(BPF_CGROUP_INET_EGRESS);
 	assert_int_equal(hb_kernel_holds(k->kernel, unit.cgroup), 1);
 	assert_int_equal(hb_kernel_holds(k->kernel, unit.home), 0);
-	ours = unit_socket(7777);
+	ours = unit_socket();
 	check_traffic(k, ours, false);
-	hb_kernel_lease(k->kernel, 2, ha_time_add(clock_boot(), LONG_US), 3, 3);
+	lease_for(k, 2, LONG_US);
 	check_traffic(k, ours, true);
 	hb_kernel_lease(k->kernel, 3, HA_TIME_ZERO, 0, 0);
 	check_traffic(k, ours, false);
 	/* nobody renews it: the agent hangs */
-	hb_kernel_lease(k->kernel, 4, ha_time_add(clock_boot(), 50 * USEC_PER_MSEC), 3, 3);
+	hb_kernel_lease(k->kernel, 4, in_ms(50), 3, 3);
 	while (passes(ours, k->peer[1][0], "10.0.0.2", KW_PORT, PATIENCE_MS))
 		(void)usleep(5000);
 	check_traffic(k, ours, false);
@@ -133,12 +112,9 @@ TEST(ends_with_the_lease, kw_setup, kw_teardown)
 }
 
 /* The next agent goes on with the maps, and has other programs. */
-TEST(another_agent, kw_setup, kw_teardown)
+KERNEL_TEST(another_agent)
 {
-	struct kernel_world *k = *state;
-	char error[HB_ERROR_SIZE] = "";
-
-	assert_int_equal(hb_kernel_offer(k->kernel, unit.program, error), 0);
+	assert_int_equal(hb_kernel_offer(k->kernel, unit.program, k->error), 0);
 	put(BPF_CGROUP_INET_INGRESS);
 	put(BPF_CGROUP_INET_EGRESS);
 	k->kernel = hb_kernel_free(k->kernel);
@@ -146,23 +122,23 @@ TEST(another_agent, kw_setup, kw_teardown)
 	assert_int_equal(hb_kernel_holds(k->kernel, unit.cgroup), 1);
 	/* one that had to begin with other maps */
 	k->kernel = hb_kernel_free(k->kernel);
-	assert_true(hb_kernel_detach(error) >= 0);
+	assert_true(hb_kernel_detach(k->error) >= 0);
 	kw_start(k, KW_INC + 2);
 	assert_int_equal(hb_kernel_holds(k->kernel, unit.cgroup), 0);
 }
 
 int main(void)
 {
-	int r;
+	int r = 0;
 
 	if (!kw_allowed())
 		return 0;
-	if (!allowed()) {
+	if (allowed())
+		r = tests_run(NULL, NULL);
+	else
 		fprintf(stderr, "SKIPPED: no cgroups here\n");
-		clean();
-		return 0;
-	}
-	r = tests_run(NULL, NULL);
-	clean();
+	(void)umount(scratch);
+	(void)rmdir(scratch);
+	(void)unlinkat(unit.home, unit.name, AT_REMOVEDIR);
 	return r;
 }
