@@ -2,31 +2,27 @@
 #ifndef HF_TEST_STORY_H
 #define HF_TEST_STORY_H
 
-/* What a story needs once it is C (README.md): its world, what the nodes say, and its checks. */
-#include "tests/stories/look.h"
+/*
+ * What a story needs once it is C (README.md). The header of its subject comes first, and has `w`,
+ * which points to the fields that sentences name, and story_end().
+ */
+#include "tests/unit/test.h"
 
-static struct world *w;
+#include <stdbool.h>
+#include <string.h>
+
 static const char *now_at; /* place and text of the sentence that is at work; NULL: all was told */
 /* Of the last comparison. Signed or not, each number of 64 bits is itself in this type. */
 static long double left_side, right_side;
 static bool compared;
-
-/* A new world, in the place of the one before. */
-static inline void begin(uint8_t nodes, uint8_t witnesses)
-{
-	if (w)
-		world_free(w);
-	w = world_new(nodes, witnesses);
-}
+static const char *text_seen; /* by the last comparison of texts */
 
 static inline int end(void **state)
 {
 	(void)state;
-	if (now_at && w)
-		print_error("%s (at %.3f ms)\n", now_at, (double)w->now.us / 1000);
-	if (w)
-		world_free(w);
-	w = NULL;
+	if (now_at)
+		print_error("%s\n", now_at);
+	story_end(now_at != NULL);
 	return 0;
 }
 
@@ -43,22 +39,42 @@ static inline int end(void **state)
 #define COMPARE(a, operator, b) \
 	(left_side = (a), right_side = (b), compared = true, left_side operator right_side)
 
+static inline int compare_texts(const char *text, const char *other)
+{
+	text_seen = text;
+	return strcmp(text, other);
+}
+
+static inline bool contains(const char *text, const char *part)
+{
+	text_seen = text;
+	return strstr(text, part);
+}
+
+static inline void point_to(const char **field, const char *text)
+{
+	*field = text;
+}
+
+static inline void copy_to(void *field, const char *text)
+{
+	strcpy(field, text);
+}
+
+#define SET_TEXT(field, text) \
+	_Generic(&(field), const char ** : point_to, default : copy_to)(&(field), text)
+
 static inline void check(bool is_so, const char *sentence)
 {
+	if (!is_so && text_seen)
+		fail_msg("not so: %s; the text is: %s", sentence, text_seen);
 	if (!is_so && compared)
 		fail_msg("not so: %s; compared last: %.0Lf with %.0Lf", sentence, left_side,
 			 right_side);
 	if (!is_so)
 		fail_msg("not so: %s", sentence);
 	compared = false;
-}
-
-/* Now, and after each half of a millisecond. */
-static inline bool lasts(struct world *world, uint64_t us, bool (*is_so)(const struct world *))
-{
-	for (uint64_t gone = 0; gone < us && is_so(world); gone += 500)
-		run_until(world, us - gone < 500 ? us - gone : 500, NULL);
-	return is_so(world);
+	text_seen = NULL;
 }
 
 #endif

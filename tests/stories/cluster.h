@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_CLUSTER_H
+#define HF_TEST_STORY_CLUSTER_H
+
+/* What a story is about unless it names something else: a cluster of cores. */
+#include "tests/stories/look.h"
+
+static struct world *w;
+
+/* A new world, in the place of the one before. */
+static inline void begin(uint8_t nodes, uint8_t witnesses)
+{
+	if (w)
+		world_free(w);
+	w = world_new(nodes, witnesses);
+}
+
+static inline void story_end(bool failed)
+{
+	if (failed && w)
+		print_error("at %.3f ms\n", (double)w->now.us / 1000);
+	if (w)
+		world_free(w);
+	w = NULL;
+}
+
+/* Now, and after each half of a millisecond. */
+static inline bool lasts(struct world *world, uint64_t us, bool (*is_so)(const struct world *))
+{
+	for (uint64_t gone = 0; gone < us && is_so(world); gone += 500)
+		run_until(world, us - gone < 500 ? us - gone : 500, NULL);
+	return is_so(world);
+}
+
+#endif
