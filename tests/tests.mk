@@ -45,7 +45,7 @@ fuzz: ## fuzz with libFuzzer: make fuzz [T=wire] [SECONDS=60]
 
 check-net: $(PROGRAMS) $(UNIT_TESTS) ## floating IPs and heartbeats in network namespaces (root)
 	$(needs) check
-	$(Q)BUILD=$(B) CC=$(CC) tests/net/run
+	$(Q)BUILD=$(B) CC=$(CC) tests/net/run $(filter $(B)/test/test_netns_% $(B)/test/test_story_netns_%,$(UNIT_TESTS))
 
 # Fence agents against ipmi_sim, a Modbus server and fence-agents, on loopback.
 $(B)/test/fence_pdu: $(B)/obj/tests/fence/fence_pdu.o
@@ -142,7 +142,7 @@ quick: ##! build, lint and test what changed: make quick [BASE=main]
 	$(needs) check
 	$(Q)BUILD=$(B) BASE=$(BASE) tests/quick
 
-LAB_TESTS := $(addprefix $(B)/test/test_,kernel_prog kernel_filter netns_kernel netns_kernel_prog netns_kernel_beside netns_kernel_life)
+LAB_TESTS := $(addprefix $(B)/test/test_,kernel_prog kernel_filter netns_kernel netns_kernel_prog story_netns_kernel_beside netns_kernel_life)
 lab: $(PROGRAMS) $(LAB_TESTS) ## BPF programs, watchdogs and what we need of DRBD in virtual machines (root, 20 min)
 	$(Q)tests/lab/lab build --if-needed
 	$(Q)BUILD=$(B) tests/lab/kernel-load

@@ -27,19 +27,6 @@ static inline int setup_with_addresses(void **state)
 #define FIP_TEST(what)	TEST_WITH(what, struct world *w, setup_with_addresses, world_teardown)
 #define BARE_TEST(what) TEST_WITH(what, struct world *w, world_setup, world_teardown)
 
-/* Two of FIP_TEST, with V4 and with V6 as `ip`. */
-#define FAMILY_TEST(what)                                           \
-	static void family_##what(struct world *w, const char *ip); \
-	FIP_TEST(what##_v4)                                         \
-	{                                                           \
-		family_##what(w, V4);                               \
-	}                                                           \
-	FIP_TEST(what##_v6)                                         \
-	{                                                           \
-		family_##what(w, V6);                               \
-	}                                                           \
-	static void family_##what(struct world *w, const char *ip)
-
 /* ---- what the agent does ---- */
 
 /* With a proof that nobody else has the address, which is added only by add_started(). */
@@ -67,19 +54,6 @@ static inline void stop(struct world *w, uint16_t fip)
 	assert_int_equal(net_fip_stop(w->net, fip), 0);
 }
 
-/* Both: V4 is number 0, V6 is number 1. */
-static inline void start_both(struct world *w)
-{
-	start(w, 0, FIP(V4));
-	start(w, 1, FIP(V6));
-}
-
-static inline void await_both(struct world *w, enum net_event_type type, unsigned int nth)
-{
-	await(w, 0, type, nth);
-	await(w, 1, type, nth);
-}
-
 /* `text`: why the address has no place, or what its place, `left`, is called. */
 static inline void check_place(struct world *w, const struct net_fip_config *config, int error,
 			       const char *text)
@@ -97,12 +71,17 @@ static inline void assert_no_timer(const struct world *w)
 	assert_int_equal(net_deadline(w->net).us, HA_TIME_NEVER.us);
 }
 
-/* ---- the network ---- */
+#define ASK_US (300 * USEC_PER_MSEC)
 
-static inline bool on_left(const char *ip)
+static inline int try_ask(struct net *net, uint16_t fip, const struct net_fip_config *config,
+			  bool claim)
 {
-	return is_there("left", cidr_of(ip));
+	const struct net_question question = {.claim = claim, .wait_us = ASK_US};
+
+	return net_fip_ask(net, fip, config, &question, clock_boot());
 }
+
+/* ---- the network ---- */
 
 static inline bool both_on(const char *interface)
 {
@@ -116,21 +95,9 @@ static inline void add_interface(const char *name)
 	shell("ip link set %s up && ip link set %s-far up", name, name);
 }
 
-static inline void set_cable(struct world *w, bool plugged)
-{
-	shell_there(w, "ip link set right %s", plugged ? "up" : "down");
-}
-
 static inline void take_there(struct world *w, const char *ip)
 {
 	shell_there(w, "ip addr del %s dev right", cidr_of(ip));
-}
-
-int main(int argc, char **argv)
-{
-	if (argc > 1)
-		cmocka_set_test_filter(argv[1]);
-	return netns_allowed() ? tests_run(NULL, NULL) : 77;
 }
 
 #endif

@@ -315,12 +315,9 @@ static inline void add_fips(struct kernel_world *k)
 /* Whether the host of `namespace` gets an answer. It waits for long only if one is `expected`. */
 static inline bool pings(struct kernel_world *k, int namespace, const char *ip, bool expected)
 {
-	bool answered;
-
-	enter(namespace);
-	answered = succeeds("ping -c 1 -W %s %s >/dev/null 2>&1", expected ? "20" : "0.3", ip);
-	enter(k->w->here);
-	return answered;
+	return succeeds_in(
+		namespace, k->w->here,
+		text_of("ping -c 1 -W %s %s >/dev/null 2>&1", expected ? "20" : "0.3", ip));
 }
 
 /* Of the other host; `known`: it need not ask for the hardware address. */
@@ -383,11 +380,6 @@ static inline void kw_take_away(const char *interface, const char *what)
 	hook.egress = true;
 	if (strcmp(what, "ingress") != 0)
 		assert_int_equal(kernel_hook_detach(&hook, NULL, error), 0);
-}
-
-static inline void kw_add_pair(const char *name)
-{
-	shell("ip link add %s type veth peer name %s-far", name, name);
 }
 
 /* The id of our program on that way of the interface; 0: none. */

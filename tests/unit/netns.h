@@ -55,13 +55,19 @@ static inline void enter(int namespace)
 	assert_int_equal(setns(namespace, CLONE_NEWNET), 0);
 }
 
+/* Runs it in `namespace`, and goes on in `back`. */
+static inline bool succeeds_in(int namespace, int back, const char *command)
+{
+	bool ok;
+
+	enter(namespace);
+	ok = succeeds("%s", command);
+	enter(back);
+	return ok;
+}
+
 /* In the shell of the other host. */
-#define shell_there(w, ...)         \
-	do {                        \
-		enter((w)->there);  \
-		shell(__VA_ARGS__); \
-		enter((w)->here);   \
-	} while (0)
+#define shell_there(w, ...) assert_true(succeeds_in((w)->there, (w)->here, text_of(__VA_ARGS__)))
 
 static inline int namespace_new(void)
 {
@@ -362,17 +368,13 @@ static inline unsigned int count_announcements(const struct world *w, const char
 static inline const struct seen_packet *await_announcement(struct world *w, const char *ip,
 							   bool reply, unsigned int nth)
 {
-	ha_time until = in_ms(PATIENCE_MS);
-	const struct seen_packet *p;
 	uint8_t want[PACKET_ND_SIZE];
 	size_t size = announcement(want, ip, reply);
 
 	sniff(w);
-	while (!(p = find_packet(w, want, size, nth)) && ha_time_before(clock_boot(), until))
-		turn(w, until);
-	if (!p)
-		fail_msg("announcement number %u of %s was not seen", nth, ip);
-	return p;
+	UNTIL (find_packet(w, want, size, nth))
+		turn(w, in_ms(1000));
+	return find_packet(w, want, size, nth);
 }
 
 /* ---- what the kernel has, asked with iproute2 and not with the code under test ---- */

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Floating IPs against the real kernel: what should work. */
+/* Floating IPs against the real kernel: what looks at packets, guards, times or hundreds of them.
+ * The rest is told in tests/stories/netns_fip.story and netns_faults.story. */
 #include "tests/unit/fip_world.h"
+
+#include "include/resource.h"
+#include "net/internal.h"
 
 /* A fresh one has nothing to say, and later every event comes once and in order. */
 BARE_TEST(event_order)
@@ -24,137 +28,6 @@ BARE_TEST(event_order)
 	assert_int_equal(net_next_event(w->net, &e), 1);
 	assert_int_equal(e.type, NET_EVENT_ADDRESSES_CHANGED);
 	assert_int_equal(net_next_event(w->net, &e), 0);
-}
-
-static void check_told(struct world *w, const char *command)
-{
-	run_for(w, 50);
-	w->links = 0;
-	shell("%s", command);
-	UNTIL (w->links > 0)
-		run_for(w, 10);
-}
-
-FIP_TEST(links_change)
-{
-	char interface[NET_IFNAME_MAX];
-	bool foreign = false;
-
-	run_for(w, 50);
-	assert_true(net_has_address(w->net, FIP("10.0.0.1"), interface, &foreign));
-	assert_string_equal(interface, "left");
-	assert_false(foreign || net_has_address(w->net, FIP(V4), interface, &foreign));
-	check_told(w, "ip link add extra type veth peer name other");
-	check_told(w, "ip link set extra up && ip link set other up");
-	run_for(w, 50);
-	assert_true(net_has_link(w->net, "extra"));
-	assert_false(net_has_link(w->net, "eth7"));
-	assert_null(net_link_fault(w->net, "extra"));
-	assert_string_equal(net_link_fault(w->net, "eth7"), "no such interface");
-	w->links = 0;
-	shell("ip link set extra mtu 1400");
-	run_for(w, 50);
-	assert_int_equal(w->links, 0);
-	check_told(w, "ip link set other down");
-	assert_false(net_has_link(w->net, "extra"));
-	check_told(w, "ip link del extra");
-}
-
-/* The kernel asks for a client in vain while the link is away, and again only a second later. */
-FIP_TEST(answers_when_the_link_is_back)
-{
-	start(w, 0, FIP(V4));
-	run_for(w, 50);
-	set_cable(w, false);
-	UNTIL (!net_has_link(w->net, "left"))
-		run_for(w, 10);
-	shell("ping -c1 -W0.1 10.0.0.77 >/dev/null 2>&1 || true");
-	shell("ip neigh show dev left | grep -q '10.0.0.77.*INCOMPLETE'");
-	set_cable(w, true);
-	UNTIL (net_has_link(w->net, "left"))
-		run_for(w, 1);
-	shell("! ip neigh show dev left | grep -q '10.0.0.77.*INCOMPLETE'");
-}
-
-/* Where it would go, and why it cannot, without a start. */
-BARE_TEST(place)
-{
-	check_place(w, FIP(V4), -ENODEV, V4 ": no active interface is in its subnet");
-	give_addresses(w);
-	net_dispatch(w->net, clock_boot());
-	check_place(w, FIP(V4), 0, "left");
-	start(w, 3, FIP(V4));
-	await(w, 3, NET_EVENT_STARTED, 0);
-	check_place(w, FIP(V4), 0, "left");
-	check_place(w, FIP(V4, .interface = "eth7"), -ENODEV, V4 ": there is no interface eth7");
-}
-
-#define ALIAS "the-way-to-customers"
-
-/* By an alternative name, given and taken while we look, and called by it. */
-FIP_TEST(alternative_name)
-{
-	struct net_fip_config *by_alias = FIP(V4, .interface = ALIAS), *by_longest = FIP(V4);
-	char *longest = memset(by_longest->interface, 'x', NET_IFNAME_MAX - 1);
-	char interface[NET_IFNAME_MAX];
-	bool foreign;
-
-	check_place(w, by_alias, -ENODEV, V4 ": there is no interface " ALIAS);
-	check_told(w, "ip link property add dev left altname " ALIAS " altname l");
-	shell("ip link property add dev left altname %s", longest);
-	run_for(w, 20);
-	check_place(w, by_alias, 0, ALIAS);
-	assert_true(net_has_link(w->net, ALIAS) && net_has_link(w->net, "left"));
-	assert_true(net_has_link(w->net, longest) && net_has_interface(w->net, "l"));
-	start(w, 3, by_alias);
-	assert_string_equal(await(w, 3, NET_EVENT_STARTED, 0)->text, V4 "/24 added to " ALIAS);
-	assert_true(net_has_address(w->net, by_alias, interface, &foreign));
-	assert_string_equal(interface, ALIAS);
-	check_place(w, by_longest, 0, "left"); /* no room in a text */
-	check_told(w, "ip link property del dev left altname " ALIAS);
-	assert_false(net_has_interface(w->net, ALIAS));
-	assert_true(net_has_interface(w->net, "l"));
-	net_free(w->net); /* by a dump */
-	assert_int_equal(net_new(&w->net), 0);
-	assert_true(net_has_interface(w->net, "l") && net_has_interface(w->net, longest));
-	assert_false(net_has_interface(w->net, ALIAS));
-	assert_int_equal(net_clean(w->net, by_longest, 1), 1);
-}
-
-/* From `begin` to the `nth` announcement on the wire. */
-static uint64_t announced_after(struct world *w, const char *ip, unsigned int nth, ha_time begin)
-{
-	return ha_time_since(await_announcement(w, ip, false, nth)->at, begin);
-}
-
-FAMILY_TEST(add_announce_remove)
-{
-	ha_time first;
-
-	start(w, 3, FIP(ip));
-	assert_true(on_left(ip));
-	await(w, 3, NET_EVENT_STARTED, 0);
-	await(w, 3, NET_EVENT_ANNOUNCED, 0);
-	assert_true(w->changes > 0);
-	assert_true(answers(w, ip));
-	assert_int_equal(try_start(w, 3, FIP(ip)), -EALREADY);
-	assert_int_equal(try_start(w, 4, FIP(ip)), -EADDRINUSE);
-
-	/* 0, 50 ms, 200 ms, 1 s, 3 s, and no more */
-	await_announcement(w, ip, true, 4);
-	first = await_announcement(w, ip, false, 0)->at;
-	assert_in_range(announced_after(w, ip, 4, first), 2900000, 8000000);
-	assert_in_range(announced_after(w, ip, 1, first), 45000, 2000000);
-	assert_no_timer(w);
-	assert_int_equal(count_announcements(w, ip), 5);
-	assert_int_equal(w->log_n, 2);
-
-	stop(w, 3);
-	assert_false(on_left(ip));
-	stop(w, 3); /* not there is fine */
-	run_for(w, 100);
-	assert_int_equal(w->log_n, 2); /* neither repaired nor missed */
-	assert_true(on_left("10.0.0.1") && on_left("fd00::1"));
 }
 
 static int find_row(const struct nlmsghdr *message, void *arg)
@@ -183,61 +56,9 @@ FIP_TEST(attributes)
 	assert_int_equal(v6.proto, NET_ADDRESS_PROTO);
 	assert_int_equal(v4.prefix, 32);
 	assert_int_equal(v6.prefix, 64);
-	assert_true(is_there("left", "10.0.0.99/32") && on_left("10.0.0.1"));
+	assert_true(is_there("left", "10.0.0.99/32") && is_there("left", "10.0.0.1/24"));
 	shell("ip -6 addr show dev left | grep fd00::99/64 | grep deprecated | grep -vq tentative");
 	shell("ip -6 route get fd00::2 | grep -q 'src fd00::1 '");
-}
-
-/* Interfaces are found by the longest subnet that holds the address. */
-BARE_TEST(by_subnet)
-{
-	add_interface("narrow");
-	shell("ip addr add 10.0.0.1/16 dev left && ip addr add 10.0.5.1/24 dev narrow");
-	start(w, 0, FIP("10.0.5.9"));
-	await(w, 0, NET_EVENT_STARTED, 0);
-	assert_true(is_there("narrow", "10.0.5.9/24"));
-	start(w, 1, FIP("10.0.6.9"));
-	assert_true(is_there("left", "10.0.6.9/16"));
-	stop(w, 0);
-	stop(w, 1);
-	assert_false(is_there("narrow", "10.0.5.9/24") || is_there("left", "10.0.6.9/16"));
-}
-
-/* Nobody answers three probes: it starts when the time is over, not earlier. */
-FAMILY_TEST(check)
-{
-	ha_time begin = clock_boot();
-	const struct seen_packet *p;
-	struct packet_claim claim;
-	unsigned int probes = 0;
-
-	start_unproven(w, 7, FIP(ip, .check_ms = 400));
-	assert_null(find_event(w, 7, NET_EVENT_STARTED, 0));
-	await(w, 7, NET_EVENT_STARTED, 0);
-	assert_in_range(us_since(begin), 400000, PATIENCE_MS * USEC_PER_MSEC);
-	p = await_announcement(w, ip, false, 0);
-	assert_in_range(ha_time_since(p->at, begin), 399000, PATIENCE_MS * USEC_PER_MSEC);
-	for (const struct seen_packet *q = w->trace; q < p; q++) {
-		int r = (strchr(ip, ':') ? packet_parse_nd : packet_parse_arp)(q->data, q->size,
-									       &claim);
-
-		probes += r >= 0 && claim.probe && q->source[5] == 1 &&
-			  !net_ip_equal(&claim.ip, &(struct net_ip){0});
-	}
-	assert_int_equal(probes, 3);
-	assert_true(answers(w, ip));
-}
-
-FIP_TEST(stop_while_checking)
-{
-	start_unproven(w, 0, FIP(V4, .check_ms = 100));
-	stop(w, 0);
-	start(w, 1, FIP(V4, .check_ms = 100)); /* answered, not taken yet: taken back as well */
-	stop(w, 1);
-	run_for(w, 300);
-	assert_int_equal(w->log_n, 0);
-	assert_false(on_left(V4));
-	assert_no_timer(w);
 }
 
 static int compare_u64(const void *a, const void *b)
@@ -248,7 +69,7 @@ static int compare_u64(const void *a, const void *b)
 }
 
 /* The failover path: no waiting, whatever check_ms says. */
-FAMILY_TEST(proven)
+static void time_proven(struct world *w, const char *ip)
 {
 	enum { ROUNDS = 51, MEDIAN = ROUNDS / 2, MOST = ROUNDS - 1 };
 	uint64_t wire[ROUNDS], start_us[ROUNDS], stop_us[ROUNDS];
@@ -262,7 +83,7 @@ FAMILY_TEST(proven)
 		take_events(w); /* no turn of the loop in between */
 		assert_non_null(find_event(w, 0, NET_EVENT_STARTED, 0));
 		assert_non_null(find_event(w, 0, NET_EVENT_ANNOUNCED, 0));
-		wire[i] = announced_after(w, ip, 0, begin);
+		wire[i] = ha_time_since(await_announcement(w, ip, false, 0)->at, begin);
 		run_for(w, 1);
 		begin = clock_boot();
 		stop(w, 0);
@@ -278,11 +99,10 @@ FAMILY_TEST(proven)
 	assert_true(wire[MEDIAN] < 20000); /* a hundredfold of what it takes */
 }
 
-/* Refreshed while held. */
-FIP_TEST(refresh)
+FIP_TEST(proven)
 {
-	start(w, 0, FIP(V6, .refresh_s = 1));
-	await_announcement(w, V6, false, 6); /* five, and two refreshes */
+	time_proven(w, V4);
+	time_proven(w, V6);
 }
 
 /* A router says so in its advertisements, or its neighbours would forget it as one. */
@@ -298,52 +118,7 @@ FIP_TEST(router_flag)
 		run_for(w, 1);
 }
 
-/* Without an address of the node's own, the first of two is primary and the other hangs on it. */
-BARE_TEST(two_in_one_subnet)
-{
-	give_there(w, "10.0.0.2");
-	start(w, 0, FIP("10.0.0.98", .interface = "left", .prefix = 24));
-	start(w, 1, FIP(V4, .interface = "left", .prefix = 24));
-	shell("ip -o addr show dev left | grep 10.0.0.99/24 | grep -q secondary");
-	run_for(w, 20);
-	stop(w, 0);
-	assert_true(on_left(V4) && !on_left("10.0.0.98"));
-	run_for(w, 100);
-	assert_null(find_event(w, 1, NET_EVENT_REPAIRED, 0)); /* not gone for a moment */
-	assert_true(answers(w, V4));
-	shell("grep -q 0 /proc/sys/net/ipv4/conf/left/promote_secondaries"); /* as before */
-}
-
-/* The node's own address comes and goes while ours stays, and ours goes without taking it along. */
-FIP_TEST(own_address_changes)
-{
-	start(w, 0, FIP(V4));
-	run_for(w, 20);
-	shell("ip addr del 10.0.0.1/24 dev left"); /* takes ours along */
-	await(w, 0, NET_EVENT_REPAIRED, 0);
-	await(w, 0, NET_EVENT_ANNOUNCED, 1);
-	assert_true(on_left(V4));
-	shell("ip addr add 10.0.0.1/24 dev left");
-	shell("ip -o addr show dev left | grep 10.0.0.1/24 | grep -q secondary"); /* for a moment */
-	stop(w, 0);
-	assert_true(on_left("10.0.0.1") && !on_left(V4));
-}
-
-/* Confirmed, it stays; left alone by an agent that no longer runs, the kernel removes it. */
-FAMILY_TEST(lifetime)
-{
-	start(w, 0, FIP(ip, .lifetime_s = 2));
-	for (ha_time end = in_ms(5000); ha_time_before(clock_boot(), end);) {
-		net_confirm(w->net, clock_boot());
-		run_for(w, 100);
-		assert_true(on_left(ip));
-	}
-	assert_null(find_event(w, 0, NET_EVENT_REPAIRED, 0)); /* it was never away */
-	WAIT_FOR(!on_left(ip));				      /* nobody looks at `net` any more */
-	stop(w, 0);
-}
-
-static void guard(struct net_guarded *list, size_t n, void *userdata)
+static void guard_that_ends(struct net_guarded *list, size_t n, void *userdata)
 {
 	for (size_t i = 0; i < n; i++)
 		list[i].result = *(const int *)userdata;
@@ -354,7 +129,7 @@ FIP_TEST(guard_lost)
 {
 	int ends = 1;
 
-	net_set_guard(w->net, guard, &ends);
+	net_set_guard(w->net, guard_that_ends, &ends);
 	start(w, 0, FIP(V4, .lifetime_s = 3));
 	for (; ends >= 0; ends--) {
 		run_for(w, 1100);
@@ -410,14 +185,285 @@ FIP_TEST(told_first)
 	assert_string_equal(forms, "qqaa");
 }
 
-/* Loopback has no neighbours: nothing to check, nothing to announce. */
-BARE_TEST(loopback)
+static void await_failure(struct world *w, uint16_t fip, int error, const char *text)
 {
-	start_unproven(w, 0, FIP(V4, .interface = "lo", .check_ms = 5000));
+	const struct net_event *e = await(w, fip, NET_EVENT_FAILED, 0);
+
+	assert_int_equal(e->error, error);
+	assert_string_equal(e->text, text);
+}
+
+struct guarded {
+	const struct net *net;
+	int calls, link;
+};
+
+/* It may not be there before it was asked. */
+static void guard(struct net_guarded *list, size_t n, void *userdata)
+{
+	struct guarded *g = userdata;
+
+	for (size_t i = 0; i < n; i++) {
+		struct net_ip ip = net_ip_from(list[i].config->family, &list[i].config->address);
+
+		assert_null(table_address(&g->net->table, list[i].link, &ip));
+		g->calls++;
+		g->link = list[i].link;
+		list[i].result = 1;
+	}
+}
+
+static void refuse_one(struct net_guarded *list, size_t n, void *userdata)
+{
+	for (size_t i = 0; i < n; i++)
+		if (list[i].config->address.v4.s_addr == *(const in_addr_t *)userdata)
+			list[i].result = -ENOSPC;
+}
+
+/* Of many that start together each one has its own end: refused by the kernel or the guard, without
+ * a place, on the interface before, stopped before it was added, or fine. */
+BARE_TEST(some_of_many)
+{
+	enum { BY_KERNEL = 70, NO_PLACE = 80, STOPPED = 90, BY_GUARD = 150, MANY = 200 };
+
+	shell("ip addr add 10.0.0.1/16 dev left && ip addr add 10.0.1.7/16 dev left &&"
+	      "echo 1 >/proc/sys/net/ipv6/conf/left/disable_ipv6");
+	run_for(w, 20);
+	net_set_guard(w->net, refuse_one, &FIP(one_of_many(BY_GUARD))->address);
+	for (uint16_t i = 0; i < MANY; i++) {
+		struct net_fip_config *c = i == BY_KERNEL  ? FIP(V6, .interface = "left")
+					   : i == NO_PLACE ? FIP("10.0.3.1", .interface = "nowhere")
+							   : FIP(one_of_many(i));
+
+		assert_int_equal(try_start(w, i, c), 0);
+		assert_int_equal(try_start(w, i, c), -EALREADY);
+	}
+	stop(w, STOPPED);
 	take_events(w);
-	assert_non_null(find_event(w, 0, NET_EVENT_STARTED, 0));
-	run_for(w, 50);
+	net_set_guard(w->net, NULL, NULL);
+	assert_string_equal(find_event(w, NO_PLACE, NET_EVENT_STARTED, 0)->text,
+			    "10.0.3.1: there is no interface nowhere");
+	for (uint16_t i = 0; i < MANY; i++) {
+		bool failed = i == BY_KERNEL || i == BY_GUARD;
+		bool fine = !failed && i != NO_PLACE && i != STOPPED;
+
+		assert_true(failed == !!find_event(w, i, NET_EVENT_FAILED, 0));
+		assert_true(fine == !!find_event(w, i, NET_EVENT_ANNOUNCED, 0));
+		assert_true(!fine || find_event(w, i, NET_EVENT_STARTED, 0));
+	}
+	await_failure(w, BY_KERNEL, -EACCES, V6 ": cannot be added to left: Permission denied");
+	await_failure(w, BY_GUARD, -ENOSPC,
+		      "10.0.1.150: cannot be added to left: No space left on device");
+	assert_null(find_event(w, STOPPED, NET_EVENT_STARTED, 0));
+	shell("test $(ip -o -4 addr show dev left to 10.0.1.0/24 | wc -l) = %d", MANY - 4);
+}
+
+/* Deleted and made again, under its name or another one: back with the subnet. */
+FIP_TEST(link_removed)
+{
+	struct net_fip_config *checked = FIP("10.0.0.98", .interface = "left", .check_ms = 30000);
+	struct guarded g = {.net = w->net};
+
+	net_set_guard(w->net, guard, &g);
+	start(w, 0, FIP(V4));
+	assert_int_equal(g.calls, 1);
+	net_set_guard(w->net, NULL, NULL);
+	start(w, 1, FIP(V6));
+	start_unproven(w, 2, checked);
+	run_for(w, 20);
+	shell("ip link del left");
+	await(w, 2, NET_EVENT_STARTED, 0); /* nobody can be asked any more */
+	run_for(w, 20);
+	check_place(w, FIP(V4), -ENODEV, V4 ": no active interface is in its subnet");
+	check_place(w, checked, -ENODEV, "10.0.0.98: there is no interface left");
+	net_set_guard(w->net, guard, &g);
+	add_interface("lan0");
+	shell("ip addr add 10.0.0.1/24 dev lan0 && ip addr add fd00::1/64 dev lan0 nodad");
+	await(w, 0, NET_EVENT_REPAIRED, 0);
+	await(w, 1, NET_EVENT_REPAIRED, 0);
+	assert_int_equal(g.link, (int)if_nametoindex("lan0"));
+	assert_true(both_on("lan0"));
+	assert_null(find_event(w, 2, NET_EVENT_REPAIRED, 0));
+	shell("ip link set lan0 down && ip link set lan0 name left && ip link set left up");
+	await(w, 2, NET_EVENT_REPAIRED, 0);
+	await(w, 1, NET_EVENT_REPAIRED, 1);
+	assert_true(both_on("left"));
+	shell("ip link del left");
+	run_for(w, 20);
+	for (uint16_t i = 0; i < 3; i++)
+		stop(w, i);
+}
+
+FIP_TEST(refused)
+{
+	struct net_fip_config *no_ip = FIP(V4), *endless_name = FIP(V4);
+
+	no_ip->family = AF_UNIX;
+	memset(endless_name->interface, 'x', sizeof(endless_name->interface));
+	assert_int_equal(try_start(w, NET_FIPS_MAX, FIP(V4)), -EINVAL);
+	assert_int_equal(net_fip_stop(w->net, NET_FIPS_MAX), -EINVAL);
+	assert_int_equal(try_start(w, 0, no_ip), -EAFNOSUPPORT);
+	assert_int_equal(try_start(w, 0, FIP(V4, .prefix = 33)), -EINVAL);
+	assert_int_equal(try_start(w, 0, endless_name), -EINVAL);
+	assert_int_equal(try_start(w, 0, FIP("224.0.0.1")), -EINVAL);
+	assert_int_equal(try_start(w, 0, FIP("::1")), -EINVAL);
+	run_for(w, 20);
+	assert_int_equal(w->log_n, 0);
+}
+
+/* However many there are, the network hears few questions a second, and all are asked for. */
+FIP_TEST(few_questions)
+{
+	unsigned int questions = 0;
+	bool asked[100] = {false};
+
+	for (uint16_t i = 0; i < 100; i++)
+		assert_int_equal(try_start(w, i, FIP(text_of("10.0.0.%d", 100 + i), .check_ms = 1)),
+				 0);
+	run_for(w, 1000); /* the probes of starts are over */
+	w->trace_n = 0;
+	run_for(w, 6000);
+	for (struct seen_packet *p = w->trace; p < w->trace + w->trace_n; p++) {
+		const uint8_t *sender = p->data + 14, *target = p->data + 24;
+
+		if (p->protocol != ETH_P_ARP || sender[0] != 0)
+			continue;
+		questions++;
+		asked[target[3] - 100] = true;
+	}
+	assert_in_range(questions, 100, 6 * 25);
+	assert_null(memchr(asked, false, sizeof(asked)));
+}
+
+static bool is_10_0_0_2(const struct sockaddr_storage *address, void *userdata)
+{
+	const struct sockaddr_in *v4 = (const struct sockaddr_in *)address;
+
+	*(unsigned int *)userdata += 1;
+	return address->ss_family == AF_INET && v4->sin_addr.s_addr == htonl(0x0a000002);
+}
+
+FIP_TEST(who)
+{
+	struct net_rival rival = {.mac = RIGHT_MAC}, stranger = {.mac = "02:00:00:00:00:77"};
+	unsigned int n = 0;
+
+	net_find_host(w->net, &rival, is_10_0_0_2, &n);
+	assert_int_equal(n, 0);
+	shell("ping -c 1 -W 5 10.0.0.2 >/dev/null");
+	net_find_host(w->net, &stranger, is_10_0_0_2, &n);
+	assert_int_equal(n, 0);
+	net_find_host(w->net, &rival, is_10_0_0_2, &n);
+	assert_int_not_equal(n, 0);
+}
+
+/* Two hosts ask at once. Only who claims it is told of by the other. */
+static void check_two(struct world *w, const char *ip, bool here, bool there)
+{
+	struct net_event e = {.type = NET_EVENT_STARTED};
+	struct net *other;
+
+	enter(w->there);
+	assert_int_equal(net_new(&other), 0);
+	assert_int_equal(try_ask(other, 5, FIP(ip), there), 0);
+	enter(w->here);
+	assert_int_equal(try_ask(w->net, 5, FIP(ip), here), 0);
+	UNTIL (net_next_event(other, &e) > 0 && e.type == NET_EVENT_ASKED) {
+		turn(w, in_ms(5));
+		net_dispatch(other, clock_boot());
+	}
+	assert_int_equal(e.asked, here ? NET_ASKED_CLAIMED : NET_ASKED_NOBODY);
+	assert_string_equal(e.text, here ? LEFT_MAC : "");
+	assert_int_equal(await(w, 5, NET_EVENT_ASKED, 0)->asked,
+			 there ? NET_ASKED_CLAIMED : NET_ASKED_NOBODY);
+	assert_string_equal(w->log[0].text, there ? RIGHT_MAC : "");
+	run_for(w, 10);
 	assert_int_equal(w->log_n, 1);
-	assert_true(is_there("lo", "10.0.0.99/32"));
-	stop(w, 0);
+	assert_no_timer(w);
+	w->log_n = 0;
+	net_free(other);
+}
+
+FIP_TEST(two)
+{
+	run_for(w, 50);
+	for (int i = 0; i < 8; i++)
+		check_two(w, i / 4 ? V6 : V4, i & 1, i & 2);
+}
+
+static struct core_event told;
+static unsigned int n_told;
+
+static void post(const struct core_event *event, void *)
+{
+	assert_int_equal(event->type, CORE_EVENT_ASKED);
+	n_told++;
+	told = *event;
+	told.asked.text = text_of("%s", event->asked.text);
+}
+
+static void changed(bool, void *)
+{
+}
+
+/* Returns the one result. */
+static uint8_t ask_group(struct world *w, struct resources *resources, uint32_t operation)
+{
+	const struct core_action action = {
+		.type = CORE_ACTION_ASK,
+		.ask = {.operation = operation, .group = 0, .wait_us = ASK_US}};
+
+	n_told = 0;
+	resources_ask(resources, &action);
+	UNTIL (n_told > 0) {
+		(void)readable(net_fd(w->net), 10);
+		net_dispatch(w->net, clock_boot());
+		resources_dispatch(resources);
+	}
+	assert_int_equal(n_told, 1);
+	assert_int_equal(told.asked.operation, operation);
+	return told.asked.result;
+}
+
+/* The worst answer of its addresses is that of the group, and that of other groups is none. */
+FIP_TEST(group)
+{
+	static const char text[] =
+		"cluster = { name = \"c\"; arbiter = \"10.0.0.254\"; };\n"
+		"nodes = ( { name = \"a\"; links = \"10.0.0.1\"; },"
+		" { name = \"b\"; links = \"10.0.0.9\"; } );\n"
+		"groups = ( { name = \"g\"; resources = ("
+		" { name = \"x\"; type = \"fip\"; address = \"10.0.0.98\"; },"
+		" { name = \"y\"; type = \"fip\"; address = \"fd00::99\"; } ); },"
+		" { name = \"h\"; resources = ("
+		" { name = \"z\"; type = \"fip\"; address = \"10.0.0.2\"; } ); } );\n";
+	struct config_report report;
+	struct config *config = NULL;
+	struct resources *resources = NULL;
+	struct resource_host host = {
+		.types = (const struct resource_type *const[]){resource_types[0], NULL},
+		.net = w->net,
+		.post = post,
+		.network_changed = changed};
+
+	run_for(w, 50);
+	assert_int_equal(config_load_text("test", text, &config, &report), 0);
+	assert_string_equal(resource_types[0]->name, "fip");
+	host.config = config;
+	assert_int_equal(resources_new(&host, "/tmp", &resources), 0);
+	assert_int_equal(ask_group(w, resources, 7), ASKED_NOBODY);
+	give_there(w, V6);
+	assert_int_equal(ask_group(w, resources, 8), ASKED_ANSWERED);
+	assert_string_equal(told.asked.text, RIGHT_MAC);
+	shell("ip addr del 10.0.0.1/24 dev left");
+	assert_int_equal(ask_group(w, resources, 9), ASKED_ANSWERED); /* that is certain */
+	take_there(w, V6);
+	assert_int_equal(ask_group(w, resources, 10), ASKED_UNCONFIRMED);
+	resources_free(resources);
+	config_free(config);
+}
+
+int main(void)
+{
+	return netns_allowed() ? tests_run(NULL, NULL) : 77;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The kernel path between namespaces: agents that stop, die and follow each other; interfaces. */
+/* The kernel path between namespaces: agents that stop, die and follow each other. */
 #include "tests/unit/kernel_world.h"
 
 #include <linux/capability.h>
@@ -61,16 +61,6 @@ BARE_TEST(stopped_and_killed)
 			age = answer.age_us;
 		}
 	}
-}
-
-/* By link, as each has a socket of its own. */
-KERNEL_TEST(gone)
-{
-	close(k->ours[1]);
-	assert_false(ASK(k).gone);
-	assert_true(kw_ask(k, 1, 1, PROBE(k)).gone);
-	k->ours[1] = kw_socket(0, 1);
-	assert_false(kw_ask(k, 1, 1, PROBE(k)).gone);
 }
 
 /* ---- one agent after the other ---- */
@@ -285,7 +275,7 @@ KERNEL_TEST(two_sets)
 	assert_int_equal(kw_attach(k), 1);
 	hb_kernel_begin(second, KW_INC + 5);
 	assert_int_equal(kw_protect(second, V4), 0);
-	kw_add_pair("more");
+	shell("ip link add more type veth");
 	hook.index = (int)if_nametoindex("more");
 	assert_int_equal(kernel_attach_hook(first, &hook, true, k->error), KERNEL_HOOK_PUT);
 	hb_kernel_begin(first, KW_INC);
@@ -299,89 +289,6 @@ KERNEL_TEST(two_sets)
 	assert_true(kw_program_at("more", true) > 0);
 	hb_kernel_free(first);
 	hb_kernel_free(second);
-}
-
-/* ---- interfaces ---- */
-
-KERNEL_TEST(interfaces)
-{
-	struct kernel_hook removed = {};
-
-	assert_int_equal(kw_attach(k), 1);
-	kw_add_pair("more");
-	assert_int_equal(kw_attach(k), 3);
-	assert_int_equal(kw_attach(k), 3);
-	assert_int_equal(kw_program_at("more", false), k->kernel->program[PROGRAM_INGRESS].id);
-	removed.index = (int)if_nametoindex("more");
-	shell("ip link del more");
-	assert_int_equal(kernel_hook_query(&removed), 0);
-	assert_int_equal(kw_attach(k), 1);
-	kw_add_pair("more");
-	assert_int_equal(kw_program_at("more", false), 0);
-	assert_int_equal(kw_attach(k), 3);
-	assert_true(kw_program_at("more", false) > 0);
-	kw_take_away("more", "ingress");
-	assert_int_equal(kw_attach(k), 3);
-	assert_true(kw_program_at("more", false) > 0);
-	assert_int_equal(kw_program_at("lo", false), 0);
-	ASK(k);
-}
-
-/* The link goes and comes back, as with a driver that is loaded anew. */
-KERNEL_TEST(link_again)
-{
-	shell("ip link del left");
-	connect_hosts(k->w);
-	kw_addresses(k, "left", "right");
-	assert_int_equal(kw_attach(k), 1);
-	kw_ask_both(k);
-}
-
-/* ---- others at the same place ---- */
-
-/* Behind ours, one that drops all: it still does, and probes are answered before it. */
-KERNEL_TEST(foreign_filter)
-{
-	kw_ask_both(k); /* neighbours know each other now */
-	foreign_filter(false, 1, 5, TC_ACT_SHOT);
-	foreign_filter(false, 1, KERNEL_TC_PRIORITY, TC_ACT_UNSPEC);
-	ASK(k);
-	shell_there(k->w, "! ping -c 1 -W 1 10.0.0.1 >/dev/null");
-	assert_int_equal(kw_attach(k), 1);
-	assert_true(hb_kernel_detach(k->error) >= 1);
-	shell("tc filter show dev left ingress | grep -c foreign | grep -qx 2");
-	shell("! tc filter show dev left ingress | grep -q hf_");
-	shell("! tc filter show dev left egress | grep -q .");
-	shell("tc qdisc show dev left | grep -q clsact");
-	shell_there(k->w, "! ping -c 1 -W 1 10.0.0.1 >/dev/null");
-}
-
-/* Both our handles in somebody else's hands are told, and left alone; the other interfaces are
- * served. With tcx there are no handles. */
-KERNEL_TEST(handle_taken)
-{
-	assert_true(hb_kernel_detach(k->error) >= 1);
-	for (uint32_t i = 0; i < KERNEL_TC_HANDLES; i++)
-		foreign_filter(false, KERNEL_TC_HANDLE + i, KERNEL_TC_PRIORITY, TC_ACT_UNSPEC);
-	kw_add_pair("more");
-	assert_int_equal(kw_attach(k), kw_tcx() ? 3 : -EEXIST);
-	if (!kw_tcx())
-		assert_has(k->error, "left: ");
-	assert_true(kw_program_at("more", false) > 0);
-	assert_true(hb_kernel_detach(k->error) >= 0);
-	shell("tc filter show dev left ingress | grep -q foreign");
-}
-
-KERNEL_TEST(detach)
-{
-	kw_add_pair("more");
-	assert_int_equal(kw_attach(k), 3);
-	assert_int_equal(hb_kernel_detach(k->error), 3);
-	shell("! tc qdisc show | grep -q clsact");
-	assert_int_equal(kw_program_at("left", false), 0);
-	assert_int_equal(hb_kernel_detach(k->error), 3);
-	assert_int_equal(kw_attach(k), 3);
-	ASK(k);
 }
 
 /* ---- what the status shows ---- */
@@ -454,6 +361,7 @@ KERNEL_TEST(failure_detaches)
 {
 	struct hb_kernel *kernel;
 	struct rlimit few, many;
+	int spare[6];
 
 	k->config.self = KW_NODES;
 	assert_int_equal(hb_kernel_new(&k->config, &kernel, k->error), -EINVAL);
@@ -462,7 +370,11 @@ KERNEL_TEST(failure_detaches)
 	/* enough descriptors to look at what is attached, too few to load the programs */
 	assert_int_equal(getrlimit(RLIMIT_NOFILE, &many), 0);
 	few = many;
-	few.rlim_cur = (rlim_t)dup(0) + 7;
+	EACH (fd, spare)
+		*fd = dup(0);
+	few.rlim_cur = (rlim_t)spare[COUNT(spare) - 1] + 1;
+	EACH (fd, spare)
+		close(*fd);
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &few), 0);
 	assert_true(hb_kernel_new(&k->config, &kernel, k->error) < 0);
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &many), 0);

@@ -175,3 +175,8 @@ BARE_TEST(many)
 	       "longest %llu us\n",
 	       NET_FIPS_MAX, (unsigned long long)all, turns, (unsigned long long)longest);
 }
+
+int main(void)
+{
+	return netns_allowed() ? tests_run(NULL, NULL) : 77;
+}

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_KERNEL_PATH_H
+#define HF_TEST_STORY_KERNEL_PATH_H
+
+/* The real kernel path of one node, between namespaces. The sentences are in kernel_path.words. */
+#include "tests/unit/kernel_world.h"
+
+static struct kernel_world *w;
+static __attribute__((unused)) struct hb_kernel_problem PROBLEM; /* that problems() has seen */
+static int NEWS_ERROR; /* of the last news that raised() did not count */
+static int GUEST = -1; /* a third namespace */
+
+static inline void story_end(bool)
+{
+	kw_teardown((void **)&w);
+	w = NULL;
+	close(GUEST);
+	GUEST = -1;
+	NEWS_ERROR = 0;
+}
+
+static inline void begin(const void *)
+{
+	if (!kw_allowed())
+		skip();
+	kw_setup_bare((void **)&w);
+}
+
+/* Returns on how many interfaces it has put programs. */
+static inline int look(struct kernel_world *k)
+{
+	int r = hb_kernel_look(k->kernel, k->error);
+
+	if (r < 0)
+		fail_msg("%s", k->error);
+	return r;
+}
+
+/* First of all, both ways, a classifier that lets everything pass, and no other program see it. */
+static inline void put_before(const void *)
+{
+	for (int egress = 0; egress < 2; egress++) {
+		struct kernel_hook hook = {.index = (int)if_nametoindex("left"), .egress = egress};
+
+		if (kw_tcx())
+			assert_int_equal(kernel_tcx_attach(&hook, &(struct kernel_seat){},
+							   foreign_program(TC_ACT_OK)),
+					 0);
+		else
+			foreign_filter(egress, 0, 1, TC_ACT_OK);
+	}
+}
+
+/* How many of them carry our program at ingress. */
+static inline unsigned int carrying(const struct kernel_world *k)
+{
+	struct if_nameindex *list = if_nameindex();
+	unsigned int n = 0;
+
+	assert_non_null(list);
+	for (struct if_nameindex *i = list; i->if_index; i++)
+		n += kw_program_at(i->if_name, false) ==
+		     (int)k->kernel->program[PROGRAM_INGRESS].id;
+	if_freenameindex(list);
+	return n;
+}
+
+static inline unsigned int raised(struct kernel_world *k)
+{
+	struct hb_kernel_problem news;
+	unsigned int n = 0;
+
+	while (hb_kernel_news(k->kernel, &news) > 0) {
+		n += news.raised;
+		if (!news.raised)
+			NEWS_ERROR = news.error;
+		assert_string_equal(news.interface, "left");
+	}
+	return n;
+}
+
+static inline void send_from(const char *ip, const char *to)
+{
+	int fd = socket_at(SOCK_DGRAM, ip, 4444);
+
+	(void)sent_to(fd, to, 4444, "x", 1); /* a dropped one may tell it */
+	close(fd);
+}
+
+/* Sends from both floating IPs, and announces them. Returns how much of that was seen there. */
+static inline unsigned int send_out(struct kernel_world *k)
+{
+	unsigned int n;
+
+	send_from(V4, "10.0.0.2");
+	send_from(V6, "fd00::2");
+	n = announce(k);
+	for (struct seen_packet *p = k->w->trace; p < k->w->trace + k->w->trace_n; p++) {
+		n += p->protocol == ETH_P_IP && p->source[5] == 1 &&
+		     memcmp(p->data + 12, ip_of(V4).bytes, 4) == 0;
+		n += p->protocol == ETH_P_IPV6 && p->source[5] == 1 &&
+		     memcmp(p->data + 8, ip_of(V6).bytes, 16) == 0 && p->data[6] == 17;
+	}
+	return n;
+}
+
+static inline void add_guest(struct kernel_world *k)
+{
+	GUEST = namespace_new();
+	enter(k->w->here);
+	shell("ip link add port type veth peer name guest netns /proc/self/fd/%d", GUEST);
+}
+
+#define runs(k, command)	  succeeds("%s", command)
+#define runs_there(k, command)	  succeeds_in((k)->w->there, (k)->w->here, command)
+#define runs_at_guest(k, command) succeeds_in(GUEST, (k)->w->here, command)
+#define now(k)			  clock_boot().us
+#define doze(k)			  usleep(1000)
+#define many(k, i)		  one_of_many(i)
+#define ask(k, ...)		  ASK(k, __VA_ARGS__)
+#define ask_as(k, node, link)	  kw_ask(k, node, link, PROBE(k))
+#define close_socket(k, link)	  close((k)->ours[link])
+#define open_socket(k, link)	  ((k)->ours[link] = kw_socket(0, link))
+#define lay_cable(k)		  connect_hosts((k)->w)
+#define claim(k, ip)		  claim_from_there((k)->w, ip)
+#define tcx(k)			  kw_tcx()
+#define take_away(k, ...)	  kw_take_away(__VA_ARGS__)
+#define foreign(k, ...)		  foreign_filter(false, __VA_ARGS__)
+#define index_of(k, interface)	  (int)if_nametoindex(interface)
+#define program_at(k, number)	  kernel_hook_query(&(struct kernel_hook){.index = (int)(number)})
+#define own_program(k)		  (k)->kernel->program[PROGRAM_INGRESS].id
+#define hint(k, i)		  (k)->kernel->state->hint[i]
+
+/* Those of hb/kernel.h. */
+#define with_ip(k, function, ip) function((k)->kernel, ip_of(ip).family, ip_of(ip).bytes)
+#define protect(k, ip)		 with_ip(k, hb_kernel_protect, ip)
+#define unprotect(k, ip)	 with_ip(k, hb_kernel_unprotect, ip)
+#define mute(k, ip)		 with_ip(k, hb_kernel_mute, ip)
+#define unmute(k, ip)		 with_ip(k, hb_kernel_unmute, ip)
+#define unmute_all(k)		 hb_kernel_unmute((k)->kernel, AF_UNSPEC, NULL)
+#define protect_no_ip(k)	 hb_kernel_protect((k)->kernel, AF_UNIX, ip_of(V4).bytes)
+#define unprotect_no_ip(k)	 hb_kernel_unprotect((k)->kernel, AF_UNIX, ip_of(V4).bytes)
+#define lease(k, number, until, epoch) \
+	hb_kernel_lease((k)->kernel, number, (ha_time){until}, epoch, epoch)
+#define refuses(k)	 hb_kernel_refuses((k)->kernel)
+#define end_agent(k)	 ((k)->kernel = hb_kernel_free((k)->kernel))
+#define detach(k)	 hb_kernel_detach((k)->error)
+#define interfaces(k)	 hb_kernel_interfaces((k)->kernel)
+#define problems(k)	 hb_kernel_problem((k)->kernel, 0, &PROBLEM)
+#define changed(k)	 hb_kernel_changed((k)->kernel)
+#define touch(k, number) hb_kernel_touch((k)->kernel, number)
+#define woken(k)	 readable(hb_kernel_fd((k)->kernel), PATIENCE_MS)
+
+#endif

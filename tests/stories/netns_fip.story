@@ -1,0 +1,180 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Floating IPs against the real kernel: what should work. Needs root.
+about network
+use network
+
+story an address is added, announced at 0, 50 ms, 200 ms, 1 s and 3 s, and removed
+	for ip in 10.0.0.99 fd00::99
+		two hosts; start $ip; $ip on left
+		await STARTED of $ip; await ANNOUNCED of $ip; changes > 0; $ip answers
+		try_start(number("$ip"), &CONFIG) = -EALREADY; try_start(0, &CONFIG) = -EADDRINUSE
+		call await_announcement "$ip" yes 4 # of IPv4 the other form
+		let first = announced_at("$ip", 1)
+		let gap = (announced_at("$ip", 5) - first); gap >= 2900ms and gap <= 8s
+		let gap = (announced_at("$ip", 2) - first); gap >= 45ms and gap <= 2s
+		no timer is set; count_announcements("$ip") = 5; 2 events
+		stop $ip; not $ip on left; stop $ip # not there is fine
+		wait 100ms; 2 events # neither repaired nor missed
+		10.0.0.1 on left; fd00::1 on left
+
+story it is announced again and again if that is wished
+	two hosts; start fd00::99 with refresh_s=1; await announcement 7 of fd00::99
+
+define it is told when $command...: wait 50ms; set links=0; $command; soon links > 0
+
+story links that come, change and go are told
+	two hosts; wait 50ms
+	take 10.0.0.1; has_address(); INTERFACE = "left"; not FOREIGN
+	take 10.0.0.99; not has_address()
+	it is told when ip link add extra type veth peer name other
+	it is told when shell "ip link set extra up && ip link set other up"
+	wait 50ms; has_link("extra"); not link_fault("extra")
+	not has_link("eth7"); link_fault("eth7") = "no such interface"
+	set links=0; ip link set extra mtu 1400; wait 50ms; links = 0
+	it is told when ip link set other down; not has_link("extra")
+	it is told when ip link del extra
+
+# The kernel asks for a client in vain while the link is away, and again only a second later.
+story clients are answered as soon as the link is back
+	two hosts; start 10.0.0.99; wait 50ms
+	pull the cable; soon not has_link("left")
+	shell "ping -c1 -W0.1 10.0.0.77 >/dev/null 2>&1 || true"
+	"ip neigh show dev left" shows "10.0.0.77.*INCOMPLETE"
+	plug the cable in; soon has_link("left")
+	not "ip neigh show dev left" shows "10.0.0.77.*INCOMPLETE"
+
+story where it would go, and why it cannot, is known without a start
+	two hosts without addresses
+	take 10.0.0.99; it has no place as ENODEV "10.0.0.99: no active interface is in its subnet"
+	call give_addresses; call dispatch; its place is left
+	start 10.0.0.99; await STARTED of 10.0.0.99; 10.0.0.99 on left; its place is left
+	set CONFIG.interface="eth7"; it has no place as ENODEV "10.0.0.99: there is no interface eth7"
+
+story an interface is found by the longest subnet that holds the address
+	two hosts without addresses; add interface narrow
+	ip addr add 10.0.0.1/16 dev left; ip addr add 10.0.5.1/24 dev narrow
+	start 10.0.5.9; await STARTED of 10.0.5.9; 10.0.5.9/24 on narrow
+	start 10.0.6.9; 10.0.6.9/16 on left
+	stop 10.0.5.9 10.0.6.9; not 10.0.5.9/24 on narrow; not 10.0.6.9/16 on left
+
+story an interface is found by an alternative name, and called by it
+	for alias in the-way-to-customers
+		two hosts; take 10.0.0.99 with interface="$alias"
+		it has no place as ENODEV "10.0.0.99: there is no interface $alias"
+		it is told when ip link property add dev left altname $alias altname l
+		shell ("ip link property add dev left altname " LONGEST_NAME); wait 20ms
+		its place is $alias; has_link("$alias"); has_link("left"); has_link(LONGEST_NAME); has_interface("l")
+		start 10.0.0.99 with interface="$alias"; await STARTED of 10.0.0.99
+		EVENT.text = "10.0.0.99/24 added to $alias"; has_address(); INTERFACE = "$alias"
+		call name_longest; its place is left # no room in a text
+		it is told when ip link property del dev left altname $alias
+		not has_interface("$alias"); has_interface("l")
+		call crash; restart() = 0 # which learns them by a dump
+		not has_interface("$alias"); has_interface("l"); has_interface(LONGEST_NAME)
+		clean(CONFIG) = 1
+
+story if nobody answers three probes it starts when the time is over, not earlier
+	for ip in 10.0.0.99 fd00::99
+		two hosts; let began = now(); start $ip unproven with check_ms=400
+		no STARTED of $ip; await STARTED of $ip; (now() - began) >= 400ms
+		announced_at("$ip", 1) >= (began + 399ms); probes_before_announcement("$ip") = 3
+		$ip answers
+
+story a stop takes back a start that is being checked, or whose answer is not taken yet
+	two hosts; start 10.0.0.99 unproven with check_ms=100; stop 10.0.0.99
+	start 10.0.0.99 with check_ms=100; stop 10.0.0.99
+	wait 300ms; 0 events; not 10.0.0.99 on left; no timer is set
+
+# Without an address of the node's own, the first of two is primary and the other hangs on it.
+story of two in one subnet one stays when the other goes
+	two hosts without addresses; the other host takes 10.0.0.2
+	for ip in 10.0.0.98 10.0.0.99: start $ip with interface="left" prefix=24
+	"ip -o addr show dev left" shows "10.0.0.99/24.*secondary"
+	wait 20ms; stop 10.0.0.98; 10.0.0.99 on left; not 10.0.0.98 on left
+	wait 100ms; no REPAIRED of 10.0.0.99; 10.0.0.99 answers # it was not gone for a moment
+	shell "grep -q 0 /proc/sys/net/ipv4/conf/left/promote_secondaries" # as before
+
+story the node's own address comes and goes while ours stays, and ours goes without taking it along
+	two hosts; start 10.0.0.99; wait 20ms
+	remove 10.0.0.1 # which takes ours along
+	await REPAIRED of 10.0.0.99; await ANNOUNCED of 10.0.0.99 number 2; 10.0.0.99 on left
+	add 10.0.0.1 to left; "ip -o addr show dev left" shows "10.0.0.1/24.*secondary" # for a moment
+	stop 10.0.0.99; 10.0.0.1 on left; not 10.0.0.99 on left
+
+story confirmed it stays, and the kernel removes it when the agent no longer runs
+	for ip in 10.0.0.99 fd00::99
+		two hosts; start $ip with lifetime_s=2; let began = now()
+		while (now() - began) < 5s: call confirm; wait 100ms; $ip on left
+		no REPAIRED of $ip # it was never away
+		while $ip on left: (now() - began) < 60s # nobody looks at the network any more
+		stop $ip
+
+story loopback has no neighbours, so nothing is checked and nothing is announced
+	two hosts without addresses; start 10.0.0.99 unproven with interface="lo" check_ms=5000
+	call take_events; there was STARTED of 10.0.0.99
+	wait 50ms; 1 events; 10.0.0.99/32 on lo; stop 10.0.0.99
+
+# ---- whether another host has an address (net_fip_ask()) ----
+
+define the one answer for $ip is $asked $text
+	await ASKED of $ip; EVENT.text = $text; EVENT.asked = NET_ASKED_$asked
+	wait 10ms; 1 events; forget events; no timer is set
+define nobody has $ip: the one answer for $ip is NOBODY ""
+define the other host has $ip: the one answer for $ip is ANSWERED ("" RIGHT_MAC)
+define nothing is known of $ip as $why: the one answer for $ip is UNCONFIRMED ("$ip: " $why)
+
+story there is one question, or three probes with as much time for the last one as for the others
+	for ip in 10.0.0.99 fd00::99
+		two hosts; wait 50ms
+		set trace_n=0; let began = now(); ask for $ip; nobody has $ip; (now() - began) >= ASK_US
+		questions("$ip", no) = 1; questions("$ip", yes) = 0
+		set trace_n=0; let began = now(); claim $ip; nobody has $ip; (now() - began) >= ASK_US
+		questions("$ip", no) = 0; questions("$ip", yes) = 3; not $ip on left
+
+story who has it answers
+	two hosts; wait 50ms
+	for ip in 10.0.0.2 fd00::2: ask for $ip; the other host has $ip; claim $ip; the other host has $ip
+
+story an interface without an address of its own can ask, since many have only the floating IP
+	two hosts without addresses; the other host takes 10.0.0.2
+	ask for 10.0.0.2 with interface="left"; the other host has 10.0.0.2
+	ask for 10.0.0.3 with interface="left"; nobody has 10.0.0.3
+
+story a question that nobody could hear, or whose answer may be lost, shows nothing
+	for ip in 10.0.0.99
+		two hosts without addresses
+		claim $ip; nothing is known of $ip as "no active interface is in its subnet"
+		call give_addresses; wait 50ms; claim $ip; wait 30ms; pull the cable
+		await ASKED of $ip; EVENT.asked = NET_ASKED_UNCONFIRMED
+		# The next probe may fail before the kernel has told of the link.
+		EVENT.text = "$ip: there is no link on left" or EVENT.text = "$ip: the question could not be sent on left"
+		soon not has_link("left"); forget events
+		ask for $ip; nothing is known of $ip as "there is no link on left"
+		# The link is away for a moment. A slow kernel may tell that in two messages: then once more.
+		plug the cable in; let tries = 0
+		while EVENT.text = "$ip: there is no link on left" and tries < 20
+			soon has_link("left"); wait 50ms; forget events; claim $ip; let tries = (tries + 1)
+			there shell "ip link set right down && ip link set right up"; await ASKED of $ip
+		nothing is known of $ip as "the link has changed on left"
+	add interface none; ip link set none arp off; add 10.9.0.1 to none; wait 50ms
+	ask for 10.9.0.99; nothing is known of 10.9.0.99 as "nobody can be asked on none"
+
+# Its rival is no conflict then: the core knows of it.
+story what is held here is asked for as well, and clients are told at once when a rival has let go
+	for ip in 10.0.0.99 fd00::99
+		two hosts; wait 50ms; start $ip; await announcement 5 of $ip; forget events
+		ask for $ip; await ASKED of $ip; EVENT.asked = NET_ASKED_NOBODY
+		the other host takes $ip; ask for $ip; await ASKED of $ip number 2
+		EVENT.asked = NET_ASKED_ANSWERED; EVENT.text = ("" RIGHT_MAC)
+		let before = count_announcements("$ip"); wait 1s
+		count_announcements("$ip") = (before + (log_n > 2)) # one defence
+		let before = count_announcements("$ip"); the other host drops $ip
+		await announcement (before + 1) of $ip; wait 500ms; count_announcements("$ip") = (before + 1)
+		call announce; await announcement (before + 6) of $ip; stop $ip
+
+story a start or a stop ends a question, also if its answer waits to be taken
+	for ip in 10.0.0.99
+		two hosts; wait 50ms; claim $ip; ask(number("$ip"), yes) = -EALREADY
+		stop $ip; the one answer for $ip is UNCONFIRMED ""
+		claim $ip; start $ip; await STARTED of $ip
+		await ASKED of $ip; EVENT.asked = NET_ASKED_UNCONFIRMED; $ip on left; stop $ip

@@ -1,0 +1,137 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# The lease in the real kernel beside others who use tc, who make interfaces, and who forward
+# through this node. Needs root.
+about kernel_path
+use kernel_path
+include tests/stories/tcx_and_tc.h
+
+define the agent looks: call look
+condition $interface has a program: program_at(index_of("$interface")) > 0
+condition $interface has no program: program_at(index_of("$interface")) = 0
+
+# ---- others at the same place ----
+
+# clsact cannot be made beside it, and it has no hook for what goes out.
+story an ingress qdisc was there first
+	call begin; call kw_addresses "left" "right"; tc qdisc add dev left ingress
+	kw_new() = 0; let attached = kw_attach(); call add_fips; neither is answered
+	if tcx(): attached = 1; announce() = 0; problems() = 0
+	if not tcx()
+		attached < 0; interfaces() = 0; problems() = 1; PROBLEM.interface = "left"
+		error contains "left: only incoming packets are filtered"; PROBLEM.text contains error; error contains PROBLEM.text
+		tc qdisc del dev left ingress; the agent looks; problems() = 0; announce() = 0
+		shell "tc qdisc del dev left clsact; tc qdisc add dev left ingress"; the agent looks
+	neither is answered; detach() >= 0; "tc qdisc show dev left" shows "ingress"
+
+story ours go before a filter that somebody has put first
+	an agent with floating IPs; neither is answered
+	call put_before; 10.0.0.99 is found # so it is not merely for show
+	the agent looks; neither is answered; announce() = 0; raised() = 1
+	the agent looks; raised() = 0; probes are answered; lease 1; 10.0.0.99 is found
+
+story who comes back again and again is let alone, and that is said
+	an agent; let times = 0
+	for round in 1..20: call put_before; the agent looks; let times = (times + raised())
+	times = 5; NEWS_ERROR = -EBUSY; problems() = 1; interfaces() = 0
+	if not tcx()
+		shell "tc filter del dev left ingress; tc filter del dev left egress"
+		the agent looks; problems() = 0; raised() = 0; NEWS_ERROR = 0
+
+story a filter behind ours that drops all still does, and probes are answered before it
+	an agent; probes are answered # neighbours know each other now
+	call foreign 1 5 TC_ACT_SHOT; call foreign 1 KERNEL_TC_PRIORITY TC_ACT_UNSPEC
+	call ask; not there shell "ping -c 1 -W 1 10.0.0.1 >/dev/null"
+	kw_attach() = 1; detach() >= 1
+	"tc filter show dev left ingress | grep -c foreign" shows "^2$"
+	not "tc filter show dev left ingress" shows "hf_"; not "tc filter show dev left egress" shows "."
+	"tc qdisc show dev left" shows "clsact"; not there shell "ping -c 1 -W 1 10.0.0.1 >/dev/null"
+
+# With tcx there are no handles.
+story both our handles in somebody else's hands are told and left alone, and other interfaces are served
+	an agent; detach() >= 1; let i = 0
+	while i < KERNEL_TC_HANDLES: call foreign (KERNEL_TC_HANDLE + i) KERNEL_TC_PRIORITY TC_ACT_UNSPEC; let i = (i + 1)
+	ip link add more type veth
+	if tcx(): kw_attach() = 3
+	if not tcx(): kw_attach() = -EEXIST; error contains "left: "
+	more has a program; detach() >= 0; "tc filter show dev left ingress" shows "foreign"
+
+# ---- interfaces that come and go, and what others take away ----
+
+story all interfaces but loopback get the programs, again and again
+	an agent; kw_attach() = 1; ip link add more type veth; kw_attach() = 3; kw_attach() = 3
+	let number = index_of("more"); program_at(number) = own_program()
+	ip link del more; program_at(number) = 0; kw_attach() = 1
+	ip link add more type veth; more has no program; kw_attach() = 3; more has a program
+	call take_away "more" "ingress"; kw_attach() = 3; more has a program
+	lo has no program; probes are answered
+
+story the link goes and comes back, as with a driver that is loaded anew
+	an agent; ip link del left; call lay_cable; call kw_addresses "left" "right"
+	kw_attach() = 1; probes are answered
+
+story a detach leaves nothing behind
+	an agent; ip link add more type veth; kw_attach() = 3
+	detach() = 3; not "tc qdisc show" shows "clsact"; left has no program
+	detach() = 3; kw_attach() = 3; probes are answered
+
+define add $count pairs: for i in 1..$count: ip link add a$i type veth peer name b$i
+define $count are healed in $turns turns
+	let healed = 0
+	for turn in 1..$turns: let healed = (healed + look())
+	healed = $count
+
+story new interfaces get them at the next look
+	an agent; look() = 0; add 6 pairs; look() = 12; interfaces() = 13; carrying() = 13; look() = 0
+	ip link del a3; look() = 0; interfaces() = 11
+	ip link add a3 type veth peer name b3; look() = 2; probes are answered
+
+story what somebody takes away comes back within one round
+	an agent; add 6 pairs; look() = 12
+	call take_away "left" "clsact"; call take_away "b5" "clsact"; call take_away "a2" "egress"
+	3 are healed in 13 turns; carrying() = 13; probes are answered
+
+story an interface that matters is looked at whatever the turn
+	an agent; add 6 pairs; look() = 12
+	while changed(): look() = 0
+	for time in 1..5: call take_away "b5" "egress"; call touch index_of("b5"); look() = 1
+
+story the turn also comes of one that was made again with the number of another
+	an agent; ip link add x index 7000 type veth peer name y index 7001; look() = 2
+	ip link del x; ip link add x index 7000 type veth peer name y index 7001
+	2 are healed in 4 turns; carrying() = 3
+
+story netlink tells of a qdisc that is removed
+	an agent; the agent looks
+	while changed(): the agent looks # what we did ourselves
+	call add_fips; add 8 pairs # so that turns alone would take long
+	while changed(): the agent looks
+	for time in 1..5
+		shell "tc qdisc add dev left clsact 2>/dev/null; tc qdisc del dev left clsact"
+		woken(); changed(); the agent looks; interfaces() = 17; neither is answered
+
+# ---- packets that are only forwarded ----
+
+# `left` is a port of a bridge that has this node's addresses, and a guest is behind it.
+define an agent on a bridge
+	an agent; call add_guest
+	ip link add br0 address 02:00:00:00:00:0b type bridge; ip link set br0 up
+	ip addr flush dev left; ip link set left master br0; ip link set port master br0 up
+	ip addr add 10.0.0.1/24 dev br0; ip addr add fd00::1/64 dev br0 nodad
+	runs_at_guest("ip link set guest up && ip addr add 10.0.0.50/24 dev guest")
+	runs_at_guest("ip addr add fd00::50/64 dev guest nodad"); the agent looks
+
+story a guest reaches the new owner, though the addresses are still here without a lease
+	an agent on a bridge; call add_fip "br0" V4; call add_fip "br0" V6
+	not pings(GUEST, V4, no); not pings(GUEST, V6, no); neither is answered
+	there ip addr add 10.0.0.99/24 dev right; there ip addr add fd00::99/64 dev right nodad
+	runs_at_guest("ip neigh flush all nud all"); pings(GUEST, V4, yes); pings(GUEST, V6, yes)
+	probes are answered # by the bridge
+
+story a guest that knows the old owner learns of the new one by what that announces
+	an agent on a bridge; lease 1; call add_fip "br0" V4; pings(GUEST, V4, yes)
+	lease 2 is none; call claim V4; runs_at_guest("ip neigh show " V4 " | grep -q " RIGHT_MAC)
+
+story a port that leaves its bridge is an interface like any other
+	an agent on a bridge; left has no program
+	ip link del br0; ip addr add 10.0.0.1/24 dev left; changed(); the agent looks
+	left has a program; call add_fips; neither is answered

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_NETWORK_H
+#define HF_TEST_STORY_NETWORK_H
+
+/* Floating IPs of include/net.h against the real kernel. The sentences are in network.words. */
+#include "tests/unit/fip_world.h"
+
+#include "net/internal.h"
+
+#define X42	     "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx"
+#define LONGEST_NAME X42 X42 X42 "x" /* that an interface can have */
+_Static_assert(sizeof LONGEST_NAME == NET_IFNAME_MAX, "");
+
+static struct world *w;
+static struct net_fip_config CONFIG;   /* of the address that was named last */
+static struct net_event EVENT;	       /* that was awaited last */
+static char INTERFACE[NET_IFNAME_MAX]; /* that was told last */
+static bool FOREIGN;
+static const char *numbered[16]; /* the address of each floating IP */
+
+static inline void story_end(bool failed)
+{
+	if (failed && w)
+		print_log(w);
+	world_teardown((void **)&w);
+	w = NULL;
+	memset(numbered, 0, sizeof numbered);
+}
+
+static inline void begin(const void *)
+{
+	story_end(false);
+	if (!netns_allowed())
+		skip();
+	world_setup((void **)&w);
+}
+
+/* Each address that a story names is a floating IP of its own. */
+static inline uint16_t number(const void *, const char *ip)
+{
+	uint16_t fip = 3;
+
+	while (numbered[fip] && strcmp(numbered[fip], ip) != 0)
+		fip++;
+	numbered[fip] = ip;
+	return fip;
+}
+
+static inline bool run_until(const void *, uint64_t us, bool (*is_so)(const struct world *))
+{
+	for (ha_time until = in_ms(us / USEC_PER_MSEC); !is_so(w); run_for(w, 2))
+		if (ha_time_reached(until, clock_boot()))
+			return false;
+	return true;
+}
+
+static inline void probe_from_there(const void *, const char *text)
+{
+	struct net_ip ip = ip_of(text);
+	uint8_t probe[PACKET_ARP_SIZE];
+
+	packet_build_arp(probe, PACKET_ARP_PROBE, &ip, right_mac);
+	broadcast_there(w, probe, sizeof probe);
+}
+
+/* On the wire: probes if `claim`, else plain questions. */
+static inline unsigned int questions(const void *, const char *ip, bool claim)
+{
+	const struct net_ip target = ip_of(ip);
+	uint8_t want[PACKET_ARP_SIZE];
+	unsigned int n = 0;
+
+	packet_build_arp(want, claim ? PACKET_ARP_PROBE : PACKET_ARP_QUESTION, &target, left_mac);
+	for (const struct seen_packet *p = w->trace; p < w->trace + w->trace_n; p++)
+		if (target.family == AF_INET)
+			n += p->size >= sizeof(want) && !memcmp(p->data, want, sizeof(want));
+		else /* a solicitation; from :: if it is a claim */
+			n += p->protocol == ETH_P_IPV6 && p->data[40] == 135 &&
+			     !memcmp(p->data + 48, target.bytes, 16) && (p->data[8] == 0) == claim;
+	return n;
+}
+
+/* Of ours, on the wire. */
+static inline unsigned int probes_before_announcement(const void *, const char *ip)
+{
+	size_t seen = w->trace_n;
+	unsigned int n;
+
+	w->trace_n = (size_t)(await_announcement(w, ip, false, 0) - w->trace);
+	n = questions(w, ip, true);
+	w->trace_n = seen;
+	return n;
+}
+
+static inline bool has_rival(const void *)
+{
+	struct net_rival rival;
+
+	if (!net_find_rival(w->net, &CONFIG, clock_boot(), &rival))
+		return false;
+	assert_string_equal(rival.mac, RIGHT_MAC);
+	return true;
+}
+
+static inline bool is_stray(const void *, enum net_stray stray, const char *interface)
+{
+	run_for(w, 20);
+	INTERFACE[0] = '\0';
+	return net_find_stray(w->net, &CONFIG, clock_boot(), INTERFACE) == stray &&
+	       strcmp(INTERFACE, interface) == 0;
+}
+
+/* Its address is removed as soon as it is there. */
+static inline void remove_at_once(const void *, const char *text)
+{
+	struct net_ip ip = ip_of(text);
+	const struct net_address *row;
+
+	UNTIL (row = table_address(&w->net->table, (int)if_nametoindex("left"), &ip))
+		run_for(w, 1);
+	assert_int_equal(netlink_address_delete(&w->net->netlink, row), 0);
+	run_for(w, 1);
+}
+
+#define runs(w, command)       succeeds("%s", command)
+#define runs_there(w, command) succeeds_in((w)->there, (w)->here, command)
+#define now(w)		       clock_boot().us
+#define name(w, ip)	       (CONFIG = config_of(ip))
+#define name_longest(w)	       strcpy(CONFIG.interface, LONGEST_NAME)
+#define take_event(w, ...)     (EVENT = *await(w, __VA_ARGS__))
+#define has(w, interface, ip)  ((void)(w), is_there(interface, strchr(ip, '/') ? ip : cidr_of(ip)))
+#define add(w, interface, ip)  add_address(interface, ip)
+#define drop(w, ip)	       shell("ip addr del %s dev left", cidr_of(ip))
+#define plug_in(w, interface)  add_interface(interface)
+#define lay_second_cable(w) \
+	shell("ip link add left2 type veth peer name right2 netns /proc/self/fd/%d", (w)->there)
+#define announced_at(w, ip, nth) await_announcement(w, ip, false, (nth)-1)->at.us
+#define woken(w, ms)		 readable(net_fd((w)->net), ms)
+#define shrink_buffer(w)                                                                        \
+	setsockopt(netlink_monitor_fd(&(w)->net->netlink), SOL_SOCKET, SO_RCVBUF, &(int){4096}, \
+		   sizeof(int))
+
+/* Those of include/net.h; about an address, they are about CONFIG. */
+#define crash(w)    net_free((w)->net)
+#define restart(w)  net_new(&(w)->net)
+#define dispatch(w) net_dispatch((w)->net, clock_boot())
+#define confirm(w)  net_confirm((w)->net, clock_boot())
+#define announce(w) net_announce((w)->net, clock_boot())
+#define clean(w, ...)                                               \
+	net_clean((w)->net, (struct net_fip_config[]){__VA_ARGS__}, \
+		  COUNT(((struct net_fip_config[]){__VA_ARGS__})))
+#define plain(w, ip)		    config_of(ip)
+#define place(w)		    net_fip_place((w)->net, &CONFIG, &(struct net_place){})
+#define ask(w, fip, claim)	    try_ask((w)->net, fip, &CONFIG, claim)
+#define has_link(w, interface)	    net_has_link((w)->net, interface)
+#define has_interface(w, interface) net_has_interface((w)->net, interface)
+#define link_fault(w, interface)    net_link_fault((w)->net, interface)
+#define has_address(w)		    net_has_address((w)->net, &CONFIG, INTERFACE, &FOREIGN)
+#define is_local(w)		    net_is_local((w)->net, &CONFIG)
+#define is_contended(w)		    net_is_contended((w)->net, &CONFIG, clock_boot())
+#define remove_stray(w)		    net_remove_stray((w)->net, &CONFIG, clock_boot())
+
+#endif

@@ -1,0 +1,6 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Stories about the kernel path run twice with this: with tcx, and as on kernels without it. */
+int main(void)
+{
+	return kw_allowed() ? kw_run_both() : 77;
+}
