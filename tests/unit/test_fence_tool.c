@@ -65,25 +65,26 @@ struct world {
 	uint64_t took_us;
 };
 
+static const char metadata_head[] =
+	"<?xml version='1.0' ?>\n<resource-agent name='fence_player' shortdesc='x'><parameters>\n"
+	"<parameter name='action' unique='0' required='1'>"
+	"<content type='string' default='reboot'/></parameter>\n"
+	"<parameter name='mode' required='1'><content type='string'/></parameter>\n"
+	"<parameter name='password' required='0' obsoletes='passwd'>"
+	"<content type='string'/></parameter>\n"
+	"<parameter name='ipport' required='0'><content type='integer' default='1'/></parameter>\n"
+	"<parameter name='plug' required='1' obsoletes='port'>"
+	"<content type='string'/></parameter>\n"
+	"<parameter name='method' required='0'><content type='select' default='onoff'>"
+	"<option value='onoff'/><option value='cycle'/></content></parameter>\n"
+	"</parameters><actions><action name='on' automatic='0'/><action name='off'/>\n"
+	"<action name='status'/><action name='monitor'/>";
+
 static void metadata(const char *more_actions)
 {
-	scratch_write(
-		"metadata",
-		text_of("<?xml version='1.0' ?>\n<resource-agent name='fence_player' shortdesc='x'><parameters>\n"
-			"<parameter name='action' unique='0' required='1'>"
-			"<content type='string' default='reboot'/></parameter>\n"
-			"<parameter name='mode' required='1'><content type='string'/></parameter>\n"
-			"<parameter name='password' required='0' obsoletes='passwd'>"
-			"<content type='string'/></parameter>\n"
-			"<parameter name='ipport' required='0'><content type='integer' default='1'/></parameter>\n"
-			"<parameter name='plug' required='1' obsoletes='port'>"
-			"<content type='string'/></parameter>\n"
-			"<parameter name='method' required='0'><content type='select' default='onoff'>"
-			"<option value='onoff'/><option value='cycle'/></content></parameter>\n"
-			"</parameters><actions><action name='on' automatic='0'/><action name='off'/>\n"
-			"<action name='status'/><action name='monitor'/>%s</actions></resource-agent>\n",
-			more_actions),
-		0600);
+	scratch_write("metadata",
+		      text_of("%s%s</actions></resource-agent>\n", metadata_head, more_actions),
+		      0600);
 }
 
 static void set_mode(struct world *w, uint8_t device, const char *mode)
