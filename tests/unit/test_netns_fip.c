@@ -1,26 +1,22 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Floating IPs against the real kernel: what should work. Root; see tests/unit/netns.h. */
-#include "tests/unit/netns.h"
+/* Floating IPs against the real kernel: what looks at packets, guards, times or hundreds of them.
+ * The rest is told in tests/stories/netns_fip.story and netns_faults.story. */
+#include "tests/unit/fip_world.h"
 
-static void start(struct world *w, uint16_t fip, const struct net_fip_config *config, bool proven)
-{
-	assert_int_equal(net_fip_start(w->net, fip, config, proven, clock_boot()), 0);
-	add_started(w);
-}
+#include "include/resource.h"
+#include "net/internal.h"
 
 /* A fresh one has nothing to say, and later every event comes once and in order. */
-TEST(event_order, world_setup, world_teardown)
+BARE_TEST(event_order)
 {
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.0.99");
 	struct net_event e = {.fip = 77};
 
 	net_dispatch(w->net, clock_boot());
 	while (net_next_event(w->net, &e) > 0) /* the link came up while it was made */
 		assert_int_equal(e.type, NET_EVENT_ADDRESSES_CHANGED);
-	assert_int_equal(net_deadline(w->net).us, HA_TIME_NEVER.us);
+	assert_no_timer(w);
 	give_addresses(w);
-	start(w, 9, &config, true);
+	start(w, 9, FIP(V4));
 	assert_int_equal(net_next_event(w->net, &e), 1);
 	assert_int_equal(e.type, NET_EVENT_STARTED);
 	assert_int_equal(e.fip, 9);
@@ -34,177 +30,6 @@ TEST(event_order, world_setup, world_teardown)
 	assert_int_equal(net_next_event(w->net, &e), 0);
 }
 
-static void check_told(struct world *w, const char *command)
-{
-	unsigned int before;
-
-	run_for(w, 50);
-	before = w->links;
-	shell("%s", command);
-	for (int i = 0; i < 1000 && w->links == before; i++)
-		run_for(w, 10);
-	assert_true(w->links > before);
-}
-
-TEST(links_change, world_setup, world_teardown)
-{
-	const struct net_fip_config there = config_of("10.0.0.1"), nowhere = config_of("10.0.0.99");
-	char interface[NET_IFNAME_MAX];
-	struct world *w = *state;
-	bool foreign = false;
-	unsigned int before;
-
-	give_addresses(w);
-	run_for(w, 50);
-	assert_true(net_has_address(w->net, &there, interface, &foreign));
-	assert_string_equal(interface, "left");
-	assert_false(foreign || net_has_address(w->net, &nowhere, interface, &foreign));
-	take_events(w);
-	check_told(w, "ip link add extra type veth peer name other");
-	check_told(w, "ip link set extra up && ip link set other up");
-	run_for(w, 50);
-	assert_true(net_has_link(w->net, "extra"));
-	assert_false(net_has_link(w->net, "eth7"));
-	assert_null(net_link_fault(w->net, "extra"));
-	assert_string_equal(net_link_fault(w->net, "eth7"), "no such interface");
-	before = w->links;
-	shell("ip link set extra mtu 1400");
-	run_for(w, 50);
-	assert_int_equal(w->links, before);
-	check_told(w, "ip link set other down");
-	assert_false(net_has_link(w->net, "extra"));
-	check_told(w, "ip link del extra");
-}
-
-/* The kernel asks for a client in vain while the link is away, and again only a second later. */
-TEST(answers_when_the_link_is_back, world_setup, world_teardown)
-{
-	const struct net_fip_config config = config_of("10.0.0.99");
-	struct world *w = *state;
-
-	give_addresses(w);
-	start(w, 0, &config, true);
-	run_for(w, 50);
-	shell_there(w, "ip link set right down");
-	while (net_has_link(w->net, "left"))
-		run_for(w, 10);
-	shell("ping -c1 -W0.1 10.0.0.77 >/dev/null 2>&1 || true");
-	shell("ip neigh show dev left | grep -q '10.0.0.77.*INCOMPLETE'");
-	shell_there(w, "ip link set right up");
-	while (!net_has_link(w->net, "left"))
-		run_for(w, 1);
-	shell("! ip neigh show dev left | grep -q '10.0.0.77.*INCOMPLETE'");
-}
-
-/* Where it would go, and why it cannot, without a start. */
-TEST(place, world_setup, world_teardown)
-{
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.0.99");
-	struct net_place place;
-
-	assert_int_equal(net_fip_place(w->net, &config, &place), -ENODEV);
-	assert_string_equal(place.text, "10.0.0.99: no active interface is in its subnet");
-	give_addresses(w);
-	net_dispatch(w->net, clock_boot());
-	assert_int_equal(net_fip_place(w->net, &config, &place), 0);
-	assert_int_equal(place.link, if_nametoindex("left"));
-	assert_string_equal(place.interface, "left");
-	start(w, 3, &config, true);
-	await(w, 3, NET_EVENT_STARTED, 0);
-	assert_int_equal(net_fip_place(w->net, &config, &place), 0);
-	strcpy(config.interface, "eth7");
-	assert_int_equal(net_fip_place(w->net, &config, &place), -ENODEV);
-	assert_string_equal(place.text, "10.0.0.99: there is no interface eth7");
-}
-
-/* By an alternative name, given and taken while we look, and called by it. */
-TEST(alternative_name, world_setup, world_teardown)
-{
-	struct net_fip_config config = config_of("10.0.0.99");
-	char long_name[NET_IFNAME_MAX], interface[NET_IFNAME_MAX];
-	struct world *w = *state;
-	struct net_place place;
-	bool foreign;
-
-	give_addresses(w);
-	memset(long_name, 'x', sizeof(long_name) - 1);
-	long_name[sizeof(long_name) - 1] = '\0';
-	strcpy(config.interface, "the-way-to-customers");
-	assert_int_equal(net_fip_place(w->net, &config, &place), -ENODEV);
-	assert_string_equal(place.text, "10.0.0.99: there is no interface the-way-to-customers");
-	check_told(w, "ip link property add dev left altname the-way-to-customers altname l");
-	shell("ip link property add dev left altname %s", long_name);
-	run_for(w, 20);
-	assert_int_equal(net_fip_place(w->net, &config, &place), 0);
-	assert_int_equal(place.link, if_nametoindex("left"));
-	assert_string_equal(place.interface, "the-way-to-customers");
-	assert_true(net_has_link(w->net, "the-way-to-customers") && net_has_link(w->net, "left"));
-	assert_true(net_has_link(w->net, long_name) && net_has_interface(w->net, "l"));
-	start(w, 3, &config, true);
-	assert_string_equal(await(w, 3, NET_EVENT_STARTED, 0)->text,
-			    "10.0.0.99/24 added to the-way-to-customers");
-	assert_true(net_has_address(w->net, &config, interface, &foreign));
-	assert_string_equal(interface, "the-way-to-customers");
-	strcpy(config.interface, long_name); /* no room in a text */
-	assert_int_equal(net_fip_place(w->net, &config, &place), 0);
-	assert_string_equal(place.interface, "left");
-	check_told(w, "ip link property del dev left altname the-way-to-customers");
-	assert_false(net_has_interface(w->net, "the-way-to-customers"));
-	assert_true(net_has_interface(w->net, "l"));
-	net_free(w->net); /* by a dump */
-	assert_int_equal(net_new(&w->net), 0);
-	assert_true(net_has_interface(w->net, "l") && net_has_interface(w->net, long_name));
-	assert_false(net_has_interface(w->net, "the-way-to-customers"));
-	assert_int_equal(net_clean(w->net, &config, 1), 1);
-}
-
-static void add_announce_remove(struct world *w, const char *ip, const char *cidr)
-{
-	struct net_fip_config config = config_of(ip);
-	uint64_t gap;
-
-	give_addresses(w);
-	start(w, 3, &config, true);
-	assert_true(is_there("left", cidr));
-	await(w, 3, NET_EVENT_STARTED, 0);
-	await(w, 3, NET_EVENT_ANNOUNCED, 0);
-	assert_true(w->changes > 0);
-	assert_true(answers(w, ip));
-	assert_int_equal(net_fip_start(w->net, 3, &config, true, clock_boot()), -EALREADY);
-	assert_int_equal(net_fip_start(w->net, 4, &config, true, clock_boot()), -EADDRINUSE);
-
-	/* 0, 50 ms, 200 ms, 1 s, 3 s, and no more */
-	await_announcement(w, ip, true, 4);
-	gap = ha_time_since(await_announcement(w, ip, false, 4)->at,
-			    await_announcement(w, ip, false, 0)->at);
-	assert_in_range(gap, 2900000, 8000000);
-	gap = ha_time_since(await_announcement(w, ip, false, 1)->at,
-			    await_announcement(w, ip, false, 0)->at);
-	assert_in_range(gap, 45000, 2000000);
-	assert_int_equal(net_deadline(w->net).us, HA_TIME_NEVER.us);
-	assert_int_equal(count_announcements(w, ip), 5);
-	assert_int_equal(w->log_n, 2);
-
-	assert_int_equal(net_fip_stop(w->net, 3), 0);
-	assert_false(is_there("left", cidr));
-	assert_int_equal(net_fip_stop(w->net, 3), 0); /* not there is fine */
-	run_for(w, 100);
-	assert_int_equal(w->log_n, 2); /* neither repaired nor missed */
-	assert_true(is_there("left", "10.0.0.1/24") && is_there("left", "fd00::1/64"));
-}
-
-TEST(v4, world_setup, world_teardown)
-{
-	add_announce_remove(*state, "10.0.0.99", "10.0.0.99/24");
-}
-
-TEST(v6, world_setup, world_teardown)
-{
-	add_announce_remove(*state, "fd00::99", "fd00::99/64");
-}
-
-/* The mark that net_clean() needs, and what keeps an IPv6 address from becoming a source. */
 static int find_row(const struct nlmsghdr *message, void *arg)
 {
 	struct net_address *wanted = arg, row;
@@ -215,19 +40,14 @@ static int find_row(const struct nlmsghdr *message, void *arg)
 	return 0;
 }
 
-TEST(attributes, world_setup, world_teardown)
+/* The mark that net_clean() needs, and what keeps an IPv6 address from becoming a source. */
+FIP_TEST(attributes)
 {
-	struct net_address v4 = {.ip = ip_of("10.0.0.99")}, v6 = {.ip = ip_of("fd00::99")};
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.0.99");
+	struct net_address v4 = {.ip = ip_of(V4)}, v6 = {.ip = ip_of(V6)};
 	struct netlink netlink;
 
-	give_addresses(w);
-	config.prefix = 32;
-	start(w, 0, &config, true);
-	config = config_of("fd00::99");
-	snprintf(config.interface, sizeof(config.interface), "left");
-	start(w, 1, &config, true);
+	start(w, 0, FIP(V4, .prefix = 32));
+	start(w, 1, FIP(V6, .interface = "left"));
 	assert_int_equal(netlink_open(&netlink), 0);
 	assert_int_equal(netlink_dump_addresses(&netlink, AF_INET, 0, find_row, &v4), 0);
 	assert_int_equal(netlink_dump_addresses(&netlink, AF_INET6, 0, find_row, &v6), 0);
@@ -236,90 +56,9 @@ TEST(attributes, world_setup, world_teardown)
 	assert_int_equal(v6.proto, NET_ADDRESS_PROTO);
 	assert_int_equal(v4.prefix, 32);
 	assert_int_equal(v6.prefix, 64);
-	assert_true(is_there("left", "10.0.0.99/32"));
-	shell("ip -6 addr show dev left | grep 'fd00::99/64' | grep deprecated |"
-	      "grep -vq tentative");
+	assert_true(is_there("left", "10.0.0.99/32") && is_there("left", "10.0.0.1/24"));
+	shell("ip -6 addr show dev left | grep fd00::99/64 | grep deprecated | grep -vq tentative");
 	shell("ip -6 route get fd00::2 | grep -q 'src fd00::1 '");
-	shell("ip -o -4 addr show dev left | grep -q '10.0.0.1/24'");
-}
-
-/* Interfaces are found by the longest subnet that holds the address. */
-TEST(by_subnet, world_setup, world_teardown)
-{
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.5.9");
-
-	shell("ip addr add 10.0.0.1/16 dev left");
-	shell("ip link add narrow type veth peer name narrow2 && ip link set narrow up &&"
-	      "ip link set narrow2 up && ip addr add 10.0.5.1/24 dev narrow");
-	start(w, 0, &config, true);
-	await(w, 0, NET_EVENT_STARTED, 0);
-	assert_true(is_there("narrow", "10.0.5.9/24"));
-	config = config_of("10.0.6.9");
-	start(w, 1, &config, true);
-	assert_true(is_there("left", "10.0.6.9/16"));
-	assert_int_equal(net_fip_stop(w->net, 0), 0);
-	assert_int_equal(net_fip_stop(w->net, 1), 0);
-	assert_false(is_there("narrow", "10.0.5.9/24") || is_there("left", "10.0.6.9/16"));
-}
-
-/* Nobody answers three probes: it starts when the time is over, not earlier. */
-static void check_passes(struct world *w, const char *ip)
-{
-	struct net_fip_config config = config_of(ip);
-	const struct seen_packet *p;
-	struct packet_claim claim;
-	uint64_t took;
-	unsigned int probes = 0;
-	ha_time begin;
-
-	give_addresses(w);
-	config.check_ms = 400;
-	begin = clock_boot();
-	start(w, 7, &config, false);
-	assert_null(find_event(w, 7, NET_EVENT_STARTED, 0));
-	await(w, 7, NET_EVENT_STARTED, 0);
-	took = ha_time_since(clock_boot(), begin);
-	assert_in_range(took, 400000, PATIENCE_MS * 1000);
-	p = await_announcement(w, ip, false, 0);
-	assert_in_range(ha_time_since(p->at, begin), 399000, PATIENCE_MS * 1000);
-	for (const struct seen_packet *q = w->trace; q < p; q++) {
-		int r = config.family == AF_INET ? packet_parse_arp(q->data, q->size, &claim)
-						 : packet_parse_nd(q->data, q->size, &claim);
-
-		if (r >= 0 && claim.probe && q->source[5] == 1 &&
-		    net_ip_equal(&claim.ip, &(struct net_ip){0}) == false)
-			probes++;
-	}
-	assert_int_equal(probes, 3);
-	assert_true(answers(w, ip));
-}
-
-TEST(check_v4, world_setup, world_teardown)
-{
-	check_passes(*state, "10.0.0.99");
-}
-
-TEST(check_v6, world_setup, world_teardown)
-{
-	check_passes(*state, "fd00::99");
-}
-
-TEST(stop_while_checking, world_setup, world_teardown)
-{
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.0.99");
-
-	give_addresses(w);
-	config.check_ms = 100;
-	start(w, 0, &config, false);
-	assert_int_equal(net_fip_stop(w->net, 0), 0);
-	start(w, 1, &config, true); /* answered, not taken yet: taken back as well */
-	assert_int_equal(net_fip_stop(w->net, 1), 0);
-	run_for(w, 300);
-	assert_int_equal(w->log_n, 0);
-	assert_false(is_there("left", "10.0.0.99/24"));
-	assert_int_equal(net_deadline(w->net).us, HA_TIME_NEVER.us);
 }
 
 static int compare_u64(const void *a, const void *b)
@@ -329,265 +68,402 @@ static int compare_u64(const void *a, const void *b)
 	return *x < *y ? -1 : *x > *y;
 }
 
-#define ROUNDS 51
-
 /* The failover path: no waiting, whatever check_ms says. */
 static void time_proven(struct world *w, const char *ip)
 {
-	struct net_fip_config config = config_of(ip);
+	enum { ROUNDS = 51, MEDIAN = ROUNDS / 2, MOST = ROUNDS - 1 };
 	uint64_t wire[ROUNDS], start_us[ROUNDS], stop_us[ROUNDS];
 
-	give_addresses(w);
-	config.check_ms = 5000;
 	for (unsigned int i = 0; i < ROUNDS; i++) {
-		ha_time begin, end;
+		ha_time begin = clock_boot();
 
 		w->log_n = w->trace_n = 0;
-		begin = clock_boot();
-		start(w, 0, &config, true);
-		start_us[i] = ha_time_since(clock_boot(), begin);
+		start(w, 0, FIP(ip, .check_ms = 5000));
+		start_us[i] = us_since(begin);
 		take_events(w); /* no turn of the loop in between */
 		assert_non_null(find_event(w, 0, NET_EVENT_STARTED, 0));
 		assert_non_null(find_event(w, 0, NET_EVENT_ANNOUNCED, 0));
 		wire[i] = ha_time_since(await_announcement(w, ip, false, 0)->at, begin);
 		run_for(w, 1);
-		end = clock_boot();
-		assert_int_equal(net_fip_stop(w->net, 0), 0);
-		stop_us[i] = ha_time_since(clock_boot(), end);
+		begin = clock_boot();
+		stop(w, 0);
+		stop_us[i] = us_since(begin);
 		run_for(w, 1);
 	}
 	qsort(wire, ROUNDS, sizeof(wire[0]), compare_u64);
 	qsort(start_us, ROUNDS, sizeof(wire[0]), compare_u64);
 	qsort(stop_us, ROUNDS, sizeof(wire[0]), compare_u64);
-	printf("figure: %-10s start to announcement on the wire %llu us (max %llu), call %llu us, "
-	       "stop %llu us (max %llu)\n",
-	       ip, (unsigned long long)wire[ROUNDS / 2], (unsigned long long)wire[ROUNDS - 1],
-	       (unsigned long long)start_us[ROUNDS / 2], (unsigned long long)stop_us[ROUNDS / 2],
-	       (unsigned long long)stop_us[ROUNDS - 1]);
-	assert_true(wire[ROUNDS / 2] < 20000); /* a hundredfold of what it takes */
+	printf("figure: %-10s start to announcement on the wire %lu us (max %lu), call %lu us, "
+	       "stop %lu us (max %lu)\n",
+	       ip, wire[MEDIAN], wire[MOST], start_us[MEDIAN], stop_us[MEDIAN], stop_us[MOST]);
+	assert_true(wire[MEDIAN] < 20000); /* a hundredfold of what it takes */
 }
 
-TEST(proven_v4, world_setup, world_teardown)
+FIP_TEST(proven)
 {
-	time_proven(*state, "10.0.0.99");
-}
-
-TEST(proven_v6, world_setup, world_teardown)
-{
-	time_proven(*state, "fd00::99");
-}
-
-/* Refreshed while held. */
-TEST(refresh, world_setup, world_teardown)
-{
-	struct world *w = *state;
-	struct net_fip_config config = config_of("fd00::99");
-
-	give_addresses(w);
-	config.refresh_s = 1;
-	start(w, 0, &config, true);
-	await_announcement(w, "fd00::99", false, 6); /* five, and two refreshes */
+	time_proven(w, V4);
+	time_proven(w, V6);
 }
 
 /* A router says so in its advertisements, or its neighbours would forget it as one. */
-TEST(router_flag, world_setup, world_teardown)
+FIP_TEST(router_flag)
 {
-	struct world *w = *state;
-	struct net_fip_config config = config_of("fd00::99");
-	ha_time until = ha_time_add(clock_boot(), PATIENCE_MS * USEC_PER_MSEC);
 	uint8_t want[PACKET_ND_SIZE];
-	struct net_ip ip = ip_of("fd00::99");
+	struct net_ip ip = ip_of(V6);
 
-	give_addresses(w);
 	shell("echo 1 >/proc/sys/net/ipv6/conf/all/forwarding");
-	start(w, 0, &config, true);
-	packet_build_advertisement(want, &ip, (const uint8_t[]){2, 0, 0, 0, 0, 1}, true);
-	while (!find_packet(w, want, sizeof(want), 0) && ha_time_before(clock_boot(), until))
-		turn(w, until);
-	assert_non_null(find_packet(w, want, sizeof(want), 0));
+	start(w, 0, FIP(V6));
+	packet_build_advertisement(want, &ip, left_mac, true);
+	UNTIL (find_packet(w, want, sizeof(want), 0))
+		run_for(w, 1);
 }
 
-/* Without an address of the node's own, the first of two is primary and the other hangs on it. */
-TEST(two_in_one_subnet, world_setup, world_teardown)
-{
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.0.98");
-
-	shell_there(w, "ip addr add 10.0.0.2/24 dev right");
-	snprintf(config.interface, sizeof(config.interface), "left");
-	config.prefix = 24;
-	start(w, 0, &config, true);
-	config.address.v4 = config_of("10.0.0.99").address.v4;
-	start(w, 1, &config, true);
-	shell("ip -o addr show dev left | grep 10.0.0.99/24 | grep -q secondary");
-	run_for(w, 20);
-	assert_int_equal(net_fip_stop(w->net, 0), 0);
-	assert_true(is_there("left", "10.0.0.99/24"));
-	assert_false(is_there("left", "10.0.0.98/24"));
-	run_for(w, 100);
-	assert_null(find_event(w, 1, NET_EVENT_REPAIRED, 0)); /* not gone for a moment */
-	assert_true(answers(w, "10.0.0.99"));
-	shell("grep -q 0 /proc/sys/net/ipv4/conf/left/promote_secondaries"); /* as before */
-}
-
-/* The node's own address comes and goes while ours stays, and ours goes without taking it along. */
-TEST(own_address_changes, world_setup, world_teardown)
-{
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.0.99");
-
-	give_addresses(w);
-	start(w, 0, &config, true);
-	run_for(w, 20);
-	shell("ip addr del 10.0.0.1/24 dev left"); /* takes ours along */
-	await(w, 0, NET_EVENT_REPAIRED, 0);
-	await(w, 0, NET_EVENT_ANNOUNCED, 1);
-	assert_true(is_there("left", "10.0.0.99/24"));
-	shell("ip addr add 10.0.0.1/24 dev left");
-	shell("ip -o addr show dev left | grep 10.0.0.1/24 | grep -q secondary"); /* for a moment */
-	assert_int_equal(net_fip_stop(w->net, 0), 0);
-	assert_true(is_there("left", "10.0.0.1/24"));
-	assert_false(is_there("left", "10.0.0.99/24"));
-}
-
-/* Confirmed, it stays; left alone by an agent that no longer runs, the kernel removes it. */
-static void lifetime(struct world *w, const char *ip, const char *cidr)
-{
-	struct net_fip_config config = config_of(ip);
-	ha_time end;
-
-	give_addresses(w);
-	config.lifetime_s = 2;
-	start(w, 0, &config, true);
-	for (end = ha_time_add(clock_boot(), 5 * USEC_PER_SEC);
-	     ha_time_before(clock_boot(), end);) {
-		net_confirm(w->net, clock_boot());
-		run_for(w, 100);
-		assert_true(is_there("left", cidr));
-	}
-	assert_null(find_event(w, 0, NET_EVENT_REPAIRED, 0)); /* it was never away */
-	end = ha_time_add(clock_boot(), PATIENCE_MS * USEC_PER_MSEC);
-	while (is_there("left", cidr)) /* nobody looks at `net` any more */
-		assert_true(ha_time_before(clock_boot(), end));
-	assert_int_equal(net_fip_stop(w->net, 0), 0);
-}
-
-TEST(lifetime_v4, world_setup, world_teardown)
-{
-	lifetime(*state, "10.0.0.99", "10.0.0.99/24");
-}
-
-TEST(lifetime_v6, world_setup, world_teardown)
-{
-	lifetime(*state, "fd00::99", "fd00::99/64");
-}
-
-static void guard(struct net_guarded *list, size_t n, void *userdata)
+static void guard_that_ends(struct net_guarded *list, size_t n, void *userdata)
 {
 	for (size_t i = 0; i < n; i++)
 		list[i].result = *(const int *)userdata;
 }
 
 /* What ends it in time loses its place, as a packet filter may: from then on it has a lifetime. */
-TEST(guard_lost, world_setup, world_teardown)
+FIP_TEST(guard_lost)
 {
-	struct net_fip_config config = config_of("10.0.0.99");
-	struct world *w = *state;
 	int ends = 1;
 
-	give_addresses(w);
-	net_set_guard(w->net, guard, &ends);
-	config.lifetime_s = 3;
-	start(w, 0, &config, true);
-	for (int i = 0; i < 2; i++) {
+	net_set_guard(w->net, guard_that_ends, &ends);
+	start(w, 0, FIP(V4, .lifetime_s = 3));
+	for (; ends >= 0; ends--) {
 		run_for(w, 1100);
 		net_confirm(w->net, clock_boot());
 		shell("ip addr show dev left to 10.0.0.99 | grep -q 'valid_lft %s'",
 		      ends ? "forever" : "[0-9]");
-		ends = 0;
 	}
-	assert_int_equal(net_fip_stop(w->net, 0), 0);
+	stop(w, 0);
 }
 
-#define MANY NET_FIPS_MAX
-
 /* The most that there can be, all at once. */
-TEST(many, world_setup, world_teardown)
+BARE_TEST(many)
 {
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.0.99");
 	uint64_t start_us, stop_us;
 	ha_time begin;
 
 	shell("ip addr add 10.0.0.1/16 dev left");
 	shell_there(w, "ip addr add 10.0.0.2/16 dev right");
 	begin = clock_boot();
-	for (uint16_t i = 0; i < MANY; i++) {
-		config.address.v4.s_addr = htonl(0x0a000100U + i);
-		config.check_ms = 100;
-		assert_int_equal(net_fip_start(w->net, i, &config, true, clock_boot()), 0);
-	}
+	for (uint16_t i = 0; i < NET_FIPS_MAX; i++)
+		assert_int_equal(try_start(w, i, FIP(one_of_many(i), .check_ms = 100)), 0);
 	add_started(w);
-	start_us = ha_time_since(clock_boot(), begin);
-	for (uint16_t i = 0; i < MANY; i++) {
+	start_us = us_since(begin);
+	for (uint16_t i = 0; i < NET_FIPS_MAX; i++) {
 		await(w, i, NET_EVENT_STARTED, 0);
 		await(w, i, NET_EVENT_ANNOUNCED, 0);
 	}
 	run_for(w, 300);
-	assert_int_equal(w->log_n, 2 * MANY);
+	assert_int_equal(w->log_n, 2 * NET_FIPS_MAX);
 	assert_true(answers(w, "10.0.1.0") && answers(w, "10.0.2.255"));
-	shell("test $(ip -o addr show dev left | grep -c 'inet 10.0.[12].') = %d", MANY);
+	shell("test $(ip -o addr show dev left | grep -c 'inet 10.0.[12].') = %d", NET_FIPS_MAX);
 	begin = clock_boot();
-	for (uint16_t i = 0; i < MANY; i++)
-		assert_int_equal(net_fip_stop(w->net, i), 0);
-	stop_us = ha_time_since(clock_boot(), begin);
+	for (uint16_t i = 0; i < NET_FIPS_MAX; i++)
+		stop(w, i);
+	stop_us = us_since(begin);
 	shell("test $(ip -o addr show dev left | grep -c 'inet 10.0.[12].') = 0");
-	printf("figure: %d floating IPs started in %llu ms, stopped in %llu ms\n", MANY,
-	       (unsigned long long)start_us / 1000, (unsigned long long)stop_us / 1000);
+	printf("figure: %d floating IPs started in %lu ms, stopped in %lu ms\n", NET_FIPS_MAX,
+	       start_us / 1000, stop_us / 1000);
 }
 
 /* Nobody's clients wait for what only some hosts need: the other form of an announcement. */
-TEST(told_first, world_setup, world_teardown)
+FIP_TEST(told_first)
 {
-	const struct net_fip_config a = config_of("10.0.0.98"), b = config_of("10.0.0.99");
 	struct packet_claim claim;
-	struct world *w = *state;
 	char forms[5] = "";
-	unsigned int n = 0;
 
-	give_addresses(w);
-	start(w, 0, &a, true);
-	start(w, 1, &b, true);
-	await_announcement(w, "10.0.0.99", false, 1);
-	for (unsigned int i = 0; i < w->trace_n && n < 4; i++) {
-		const struct seen_packet *p = &w->trace[i];
-
+	start(w, 0, FIP("10.0.0.98"));
+	start(w, 1, FIP(V4));
+	await_announcement(w, V4, false, 1);
+	for (struct seen_packet *p = w->trace; p < w->trace + w->trace_n && !forms[3]; p++)
 		if (packet_parse_arp(p->data, p->size, &claim) >= 0 && !claim.probe)
-			forms[n++] = p->data[7] == 1 ? 'q' : 'a'; /* ARP's operation */
-	}
+			strcat(forms, p->data[7] == 1 ? "q" : "a"); /* ARP's operation */
 	assert_string_equal(forms, "qqaa");
 }
 
-/* Loopback has no neighbours: nothing to check, nothing to announce. */
-TEST(loopback, world_setup, world_teardown)
+static void await_failure(struct world *w, uint16_t fip, int error, const char *text)
 {
-	struct world *w = *state;
-	struct net_fip_config config = config_of("10.0.0.99");
+	const struct net_event *e = await(w, fip, NET_EVENT_FAILED, 0);
 
-	snprintf(config.interface, sizeof(config.interface), "lo");
-	config.check_ms = 5000;
-	start(w, 0, &config, false);
+	assert_int_equal(e->error, error);
+	assert_string_equal(e->text, text);
+}
+
+struct guarded {
+	const struct net *net;
+	int calls, link;
+};
+
+/* It may not be there before it was asked. */
+static void guard(struct net_guarded *list, size_t n, void *userdata)
+{
+	struct guarded *g = userdata;
+
+	for (size_t i = 0; i < n; i++) {
+		struct net_ip ip = net_ip_from(list[i].config->family, &list[i].config->address);
+
+		assert_null(table_address(&g->net->table, list[i].link, &ip));
+		g->calls++;
+		g->link = list[i].link;
+		list[i].result = 1;
+	}
+}
+
+static void refuse_one(struct net_guarded *list, size_t n, void *userdata)
+{
+	for (size_t i = 0; i < n; i++)
+		if (list[i].config->address.v4.s_addr == *(const in_addr_t *)userdata)
+			list[i].result = -ENOSPC;
+}
+
+/* Of many that start together each one has its own end: refused by the kernel or the guard, without
+ * a place, on the interface before, stopped before it was added, or fine. */
+BARE_TEST(some_of_many)
+{
+	enum { BY_KERNEL = 70, NO_PLACE = 80, STOPPED = 90, BY_GUARD = 150, MANY = 200 };
+
+	shell("ip addr add 10.0.0.1/16 dev left && ip addr add 10.0.1.7/16 dev left &&"
+	      "echo 1 >/proc/sys/net/ipv6/conf/left/disable_ipv6");
+	run_for(w, 20);
+	net_set_guard(w->net, refuse_one, &FIP(one_of_many(BY_GUARD))->address);
+	for (uint16_t i = 0; i < MANY; i++) {
+		struct net_fip_config *c = i == BY_KERNEL  ? FIP(V6, .interface = "left")
+					   : i == NO_PLACE ? FIP("10.0.3.1", .interface = "nowhere")
+							   : FIP(one_of_many(i));
+
+		assert_int_equal(try_start(w, i, c), 0);
+		assert_int_equal(try_start(w, i, c), -EALREADY);
+	}
+	stop(w, STOPPED);
 	take_events(w);
-	assert_non_null(find_event(w, 0, NET_EVENT_STARTED, 0));
-	run_for(w, 50);
+	net_set_guard(w->net, NULL, NULL);
+	assert_string_equal(find_event(w, NO_PLACE, NET_EVENT_STARTED, 0)->text,
+			    "10.0.3.1: there is no interface nowhere");
+	for (uint16_t i = 0; i < MANY; i++) {
+		bool failed = i == BY_KERNEL || i == BY_GUARD;
+		bool fine = !failed && i != NO_PLACE && i != STOPPED;
+
+		assert_true(failed == !!find_event(w, i, NET_EVENT_FAILED, 0));
+		assert_true(fine == !!find_event(w, i, NET_EVENT_ANNOUNCED, 0));
+		assert_true(!fine || find_event(w, i, NET_EVENT_STARTED, 0));
+	}
+	await_failure(w, BY_KERNEL, -EACCES, V6 ": cannot be added to left: Permission denied");
+	await_failure(w, BY_GUARD, -ENOSPC,
+		      "10.0.1.150: cannot be added to left: No space left on device");
+	assert_null(find_event(w, STOPPED, NET_EVENT_STARTED, 0));
+	shell("test $(ip -o -4 addr show dev left to 10.0.1.0/24 | wc -l) = %d", MANY - 4);
+}
+
+/* Deleted and made again, under its name or another one: back with the subnet. */
+FIP_TEST(link_removed)
+{
+	struct net_fip_config *checked = FIP("10.0.0.98", .interface = "left", .check_ms = 30000);
+	struct guarded g = {.net = w->net};
+
+	net_set_guard(w->net, guard, &g);
+	start(w, 0, FIP(V4));
+	assert_int_equal(g.calls, 1);
+	net_set_guard(w->net, NULL, NULL);
+	start(w, 1, FIP(V6));
+	start_unproven(w, 2, checked);
+	run_for(w, 20);
+	shell("ip link del left");
+	await(w, 2, NET_EVENT_STARTED, 0); /* nobody can be asked any more */
+	run_for(w, 20);
+	check_place(w, FIP(V4), -ENODEV, V4 ": no active interface is in its subnet");
+	check_place(w, checked, -ENODEV, "10.0.0.98: there is no interface left");
+	net_set_guard(w->net, guard, &g);
+	add_interface("lan0");
+	shell("ip addr add 10.0.0.1/24 dev lan0 && ip addr add fd00::1/64 dev lan0 nodad");
+	await(w, 0, NET_EVENT_REPAIRED, 0);
+	await(w, 1, NET_EVENT_REPAIRED, 0);
+	assert_int_equal(g.link, (int)if_nametoindex("lan0"));
+	assert_true(both_on("lan0"));
+	assert_null(find_event(w, 2, NET_EVENT_REPAIRED, 0));
+	shell("ip link set lan0 down && ip link set lan0 name left && ip link set left up");
+	await(w, 2, NET_EVENT_REPAIRED, 0);
+	await(w, 1, NET_EVENT_REPAIRED, 1);
+	assert_true(both_on("left"));
+	shell("ip link del left");
+	run_for(w, 20);
+	for (uint16_t i = 0; i < 3; i++)
+		stop(w, i);
+}
+
+FIP_TEST(refused)
+{
+	struct net_fip_config *no_ip = FIP(V4), *endless_name = FIP(V4);
+
+	no_ip->family = AF_UNIX;
+	memset(endless_name->interface, 'x', sizeof(endless_name->interface));
+	assert_int_equal(try_start(w, NET_FIPS_MAX, FIP(V4)), -EINVAL);
+	assert_int_equal(net_fip_stop(w->net, NET_FIPS_MAX), -EINVAL);
+	assert_int_equal(try_start(w, 0, no_ip), -EAFNOSUPPORT);
+	assert_int_equal(try_start(w, 0, FIP(V4, .prefix = 33)), -EINVAL);
+	assert_int_equal(try_start(w, 0, endless_name), -EINVAL);
+	assert_int_equal(try_start(w, 0, FIP("224.0.0.1")), -EINVAL);
+	assert_int_equal(try_start(w, 0, FIP("::1")), -EINVAL);
+	run_for(w, 20);
+	assert_int_equal(w->log_n, 0);
+}
+
+/* However many there are, the network hears few questions a second, and all are asked for. */
+FIP_TEST(few_questions)
+{
+	unsigned int questions = 0;
+	bool asked[100] = {false};
+
+	for (uint16_t i = 0; i < 100; i++)
+		assert_int_equal(try_start(w, i, FIP(text_of("10.0.0.%d", 100 + i), .check_ms = 1)),
+				 0);
+	run_for(w, 1000); /* the probes of starts are over */
+	w->trace_n = 0;
+	run_for(w, 6000);
+	for (struct seen_packet *p = w->trace; p < w->trace + w->trace_n; p++) {
+		const uint8_t *sender = p->data + 14, *target = p->data + 24;
+
+		if (p->protocol != ETH_P_ARP || sender[0] != 0)
+			continue;
+		questions++;
+		asked[target[3] - 100] = true;
+	}
+	assert_in_range(questions, 100, 6 * 25);
+	assert_null(memchr(asked, false, sizeof(asked)));
+}
+
+static bool is_10_0_0_2(const struct sockaddr_storage *address, void *userdata)
+{
+	const struct sockaddr_in *v4 = (const struct sockaddr_in *)address;
+
+	*(unsigned int *)userdata += 1;
+	return address->ss_family == AF_INET && v4->sin_addr.s_addr == htonl(0x0a000002);
+}
+
+FIP_TEST(who)
+{
+	struct net_rival rival = {.mac = RIGHT_MAC}, stranger = {.mac = "02:00:00:00:00:77"};
+	unsigned int n = 0;
+
+	net_find_host(w->net, &rival, is_10_0_0_2, &n);
+	assert_int_equal(n, 0);
+	shell("ping -c 1 -W 5 10.0.0.2 >/dev/null");
+	net_find_host(w->net, &stranger, is_10_0_0_2, &n);
+	assert_int_equal(n, 0);
+	net_find_host(w->net, &rival, is_10_0_0_2, &n);
+	assert_int_not_equal(n, 0);
+}
+
+/* Two hosts ask at once. Only who claims it is told of by the other. */
+static void check_two(struct world *w, const char *ip, bool here, bool there)
+{
+	struct net_event e = {.type = NET_EVENT_STARTED};
+	struct net *other;
+
+	enter(w->there);
+	assert_int_equal(net_new(&other), 0);
+	assert_int_equal(try_ask(other, 5, FIP(ip), there), 0);
+	enter(w->here);
+	assert_int_equal(try_ask(w->net, 5, FIP(ip), here), 0);
+	UNTIL (net_next_event(other, &e) > 0 && e.type == NET_EVENT_ASKED) {
+		turn(w, in_ms(5));
+		net_dispatch(other, clock_boot());
+	}
+	assert_int_equal(e.asked, here ? NET_ASKED_CLAIMED : NET_ASKED_NOBODY);
+	assert_string_equal(e.text, here ? LEFT_MAC : "");
+	assert_int_equal(await(w, 5, NET_EVENT_ASKED, 0)->asked,
+			 there ? NET_ASKED_CLAIMED : NET_ASKED_NOBODY);
+	assert_string_equal(w->log[0].text, there ? RIGHT_MAC : "");
+	run_for(w, 10);
 	assert_int_equal(w->log_n, 1);
-	assert_true(is_there("lo", "10.0.0.99/32"));
-	assert_int_equal(net_fip_stop(w->net, 0), 0);
+	assert_no_timer(w);
+	w->log_n = 0;
+	net_free(other);
+}
+
+FIP_TEST(two)
+{
+	run_for(w, 50);
+	for (int i = 0; i < 8; i++)
+		check_two(w, i / 4 ? V6 : V4, i & 1, i & 2);
+}
+
+static struct core_event told;
+static unsigned int n_told;
+
+static void post(const struct core_event *event, void *)
+{
+	assert_int_equal(event->type, CORE_EVENT_ASKED);
+	n_told++;
+	told = *event;
+	told.asked.text = text_of("%s", event->asked.text);
+}
+
+static void changed(bool, void *)
+{
+}
+
+/* Returns the one result. */
+static uint8_t ask_group(struct world *w, struct resources *resources, uint32_t operation)
+{
+	const struct core_action action = {
+		.type = CORE_ACTION_ASK,
+		.ask = {.operation = operation, .group = 0, .wait_us = ASK_US}};
+
+	n_told = 0;
+	resources_ask(resources, &action);
+	UNTIL (n_told > 0) {
+		(void)readable(net_fd(w->net), 10);
+		net_dispatch(w->net, clock_boot());
+		resources_dispatch(resources);
+	}
+	assert_int_equal(n_told, 1);
+	assert_int_equal(told.asked.operation, operation);
+	return told.asked.result;
+}
+
+/* The worst answer of its addresses is that of the group, and that of other groups is none. */
+FIP_TEST(group)
+{
+	static const char text[] =
+		"cluster = { name = \"c\"; arbiter = \"10.0.0.254\"; };\n"
+		"nodes = ( { name = \"a\"; links = \"10.0.0.1\"; },"
+		" { name = \"b\"; links = \"10.0.0.9\"; } );\n"
+		"groups = ( { name = \"g\"; resources = ("
+		" { name = \"x\"; type = \"fip\"; address = \"10.0.0.98\"; },"
+		" { name = \"y\"; type = \"fip\"; address = \"fd00::99\"; } ); },"
+		" { name = \"h\"; resources = ("
+		" { name = \"z\"; type = \"fip\"; address = \"10.0.0.2\"; } ); } );\n";
+	struct config_report report;
+	struct config *config = NULL;
+	struct resources *resources = NULL;
+	struct resource_host host = {
+		.types = (const struct resource_type *const[]){resource_types[0], NULL},
+		.net = w->net,
+		.post = post,
+		.network_changed = changed};
+
+	run_for(w, 50);
+	assert_int_equal(config_load_text("test", text, &config, &report), 0);
+	assert_string_equal(resource_types[0]->name, "fip");
+	host.config = config;
+	assert_int_equal(resources_new(&host, "/tmp", &resources), 0);
+	assert_int_equal(ask_group(w, resources, 7), ASKED_NOBODY);
+	give_there(w, V6);
+	assert_int_equal(ask_group(w, resources, 8), ASKED_ANSWERED);
+	assert_string_equal(told.asked.text, RIGHT_MAC);
+	shell("ip addr del 10.0.0.1/24 dev left");
+	assert_int_equal(ask_group(w, resources, 9), ASKED_ANSWERED); /* that is certain */
+	take_there(w, V6);
+	assert_int_equal(ask_group(w, resources, 10), ASKED_UNCONFIRMED);
+	resources_free(resources);
+	config_free(config);
 }
 
 int main(void)
 {
-	if (!netns_allowed())
-		return 77;
-	return tests_run(NULL, NULL);
+	return netns_allowed() ? tests_run(NULL, NULL) : 77;
 }
