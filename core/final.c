@@ -27,6 +27,9 @@ static bool another_is_healthy(const struct core *c)
 	node_mask others = own(c)->installed.members & ~node_bit(c->self);
 	unsigned int n;
 
+	node_mask_for_each (n, own(c)->installed.members) /* perhaps for the same reason */
+		if (place_leaves(c, n))
+			others &= ~node_bit(n);
 	if (!core_can_go_on(c, others))
 		return false;
 	node_mask_for_each (n, others) {

@@ -92,6 +92,12 @@ story a node is not rebooted if the other one is well, but would be no quorum
 	order GROUP_STOP of g0
 	power[n0] = FINAL_NONE; event FINAL_SUPPRESSED once; g1 is online on n0
 
+story a node is not rebooted on the strength of one that is about to be
+	two groups on 3 nodes; give r1 start_final=FINAL_REBOOT failovers=0; start all
+	set slow[n0]={r3} broken[n1]={r1}; n0 leaves; wait 1s # g0 has left it, and g1 has not yet
+	power[n1] = FINAL_NONE; event FINAL_SUPPRESSED once; no event FINAL_ACTION
+	n0.mode = NODE_MODE_STOPPING; g0.failed_on = {n1}
+
 story a stop that goes on after a failure stops what is below, but nobody else has the group
 	two groups on 3 nodes; r1 will not stop on n0, and calls for CONTINUE
 	order GROUP_MOVE of g0 to n1
