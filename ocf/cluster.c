@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/file.h>
 
+#define PATIENT_US  (30 * USEC_PER_SEC) /* holdfast-manager may have to be replaced */
 #define STATUS_US   (2 * USEC_PER_SEC) /* a demotion may wait for it */
 #define EXCHANGE_US (12 * USEC_PER_SEC)
 
@@ -54,7 +55,8 @@ void cluster_look(struct ocf *o)
 {
 	_cleanup_json_ json_t *reply =
 		ask(o, NULL, "GetStatus",
-		    json_pack("{s:[s,s,s]}", "lists", "servers", "groups", "resources"), STATUS_US);
+		    json_pack("{s:[s,s,s]}", "lists", "servers", "groups", "resources"),
+		    o->patient ? PATIENT_US : STATUS_US);
 
 	replace(&o->status, json_incref(json_object_get(reply, "status")));
 }

@@ -684,6 +684,7 @@ int steps_main(struct ocf *o, const char *step)
 		return refuse(o, ocf_fail(o, FAILED, "there is no step %s", step));
 	if (agent_prepare(o) < 0)
 		return refuse(o, tends ? TENDED_NO_START : FAILED);
+	o->patient = steps[i].run == start || steps[i].run == promote;
 	memory_load(o);
 	cluster_load(o);
 	cluster_look(o);
