@@ -51,6 +51,7 @@ struct asking {
 	uint8_t lane;
 	bool own;     /* holdfastd asks, and no client */
 	bool more;    /* the client takes many replies */
+	bool oneway;  /* he takes none */
 	bool admin;   /* he may change the configuration, and so see all of it */
 	uint8_t from; /* the node of that user */
 	uint32_t uid;

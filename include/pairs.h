@@ -29,6 +29,12 @@ enum pair_state {
 	PAIR_STATE_COUNT_
 };
 
+/* Data flow between the sites: the other one is there, whether or not its agents are heard. */
+static inline bool pair_state_has_link(enum pair_state state)
+{
+	return state == PAIR_STATE_ACTIVE || state == PAIR_STATE_COPYING;
+}
+
 /* What another site tells of a pair of volumes. */
 struct pair_told {
 	char uuid[SITE_UUID_SIZE];

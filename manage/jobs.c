@@ -78,10 +78,12 @@ static void look_at(struct question *q, const struct job *job)
 	struct order order = {.id = job->id};
 	struct progress progress;
 
-	if (job->state != JOB_RUNNING || !is_ours(q, job))
+	if (job->state != JOB_RUNNING)
 		return;
-	progress = kinds[job->kind].look(q, job);
-	if (progress.state == JOB_RUNNING || (progress.undo && !q->own))
+	progress = kinds[job->kind].look(q, job); /* on each node: it may have something to say */
+	if (progress.state == JOB_RUNNING || !is_ours(q, job))
+		return;
+	if (progress.undo && !q->own)
 		return; /* no client has anything changed by asking: that is left to the next round */
 	job_end(job->number, progress.why);
 	if (progress.undo)

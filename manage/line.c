@@ -83,6 +83,8 @@ void job_end(uint64_t number, const char *why)
 
 	(void)snprintf(word.text, sizeof word.text, "%s", why);
 	(void)line_say(word);
+	if (number == own.job)
+		own.job = 0;
 }
 
 /* ---- the client ---- */
@@ -147,6 +149,13 @@ void reply_more(json_t *parameters)
 {
 	if (!write_message(json_pack("{s:o, s:b}", "parameters", parameters, "continues", 1)))
 		_exit(EXIT_FAILURE);
+}
+
+bool client_has_left(const struct question *q)
+{
+	struct pollfd client = {.fd = own.client};
+
+	return !q->own && !q->oneway && (own.client < 0 || poll(&client, 1, 0) > 0);
 }
 
 /* ---- refusals ---- */

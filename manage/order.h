@@ -82,6 +82,8 @@ order_edit *volume_next_of_move(const struct question *q, uint8_t volume);
 struct steps {
 	uint32_t id; /* of the volume */
 	bool part;   /* a snapshot that only some copies have is better than none */
+	/* Refuses them if they have become wrong while they waited for their turn; may be NULL. */
+	void (*check)(const struct question *q, uint32_t id);
 	size_t n;
 	struct step {
 		char node[NAME_SIZE], name[NAME_SIZE];
@@ -96,6 +98,8 @@ struct step *steps_add(struct steps *steps, const char *node, enum volume_order_
 uint64_t steps_job(struct question *q, const struct steps *steps, uint8_t kind, struct order order);
 
 question_fn volume_snapshot, volume_keep, volume_heal;
+/* Refuses unless the volume can get the data of a snapshot back now. */
+void snapshot_check_back(const struct question *q, uint32_t id);
 /* The steps before a volume gets the data of its snapshot `name` back. */
 struct steps snapshot_steps_back(const struct question *q, uint8_t volume, const char *name);
 

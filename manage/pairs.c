@@ -289,6 +289,8 @@ json_t *pair_complete(struct question *q)
 	if (pair_find(q->config, get_volume(q)->id))
 		refuse_paired(get_volume(q));
 	site = wait_for_site(q, &key);
+	if (client_has_left(q)) /* he may have seen that it is the wrong volume */
+		refuse("failed", "the command was interrupted");
 	told = site_pair_told(&q->board->sites[site], key.uuid);
 	check_join(q, get_volume(q), told);
 	order = order_about(get_volume(q));
@@ -503,6 +505,18 @@ json_t *pair_switch(struct question *q)
 	return take_over(q, volume, pair);
 }
 
+/* It may have waited for its turn: what holdfastd has seen has to be so still (rule Y7). */
+static void take(struct order *order, struct config *config)
+{
+	const struct pair_config *pair = find(order, config);
+	const struct board_pair *known = known_of(order->q, order->id);
+
+	if (!pair->source && (is_heard(order->q, pair) || !known->whole ||
+			      pair_state_has_link(known->state)))
+		refuse("in-use", "site %s is back, and keeps volume %s", pair->site, order->object);
+	decide(order, config);
+}
+
 /* The same two, as orders of holdfastd. */
 json_t *pair_switch_along(struct question *q)
 {
@@ -512,7 +526,7 @@ json_t *pair_switch_along(struct question *q)
 
 json_t *pair_take(struct question *q)
 {
-	return order_job(q, order_for(q, q->id, 1), decide, JOB_PAIR_SWITCH);
+	return order_job(q, order_for(q, q->id, 1), take, JOB_PAIR_SWITCH);
 }
 
 /* ---- after a split ---- */

@@ -80,6 +80,9 @@ void reply(json_t *parameters);
 /* One of many replies. The process ends if the client does not take it. */
 void reply_more(json_t *parameters);
 
+/* He has closed the connection at which he waited for the reply. */
+bool client_has_left(const struct question *q);
+
 /* `answer`: a stable word; the rest is a sentence. */
 _Noreturn void refuse(const char *answer, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));

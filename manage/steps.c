@@ -143,11 +143,16 @@ static void carry_out(struct run *run, const struct steps *steps)
 
 uint64_t steps_job(struct question *q, const struct steps *steps, uint8_t kind, struct order order)
 {
-	struct run run = {.socket = q->config->socket_path, .id = steps->id};
+	struct run run = {.id = steps->id};
 	uint64_t job = job_begin(kind, order.object, order.id, order.value);
 
 	reply(json_pack("{s:I}", "job", (json_int_t)job));
 	take_turn(LANE_STEPS);
+	if (steps->check) {
+		look(q);
+		steps->check(q, steps->id);
+	}
+	run.socket = q->config->socket_path;
 	carry_out(&run, steps);
 	if (*run.why)
 		refuse("failed", "%s", run.why);
@@ -249,8 +254,8 @@ json_t *volume_snapshot(struct question *q)
 	const struct volume_config *volume = &q->config->volumes[i];
 	const char *name = given_text(q, "name");
 	bool remove = given_flag(q, "delete");
+	uint32_t id = volume->id;
 	char by_time[NAME_SIZE];
-	uint64_t job;
 
 	if (name ? parse_name(name) < 0 : remove)
 		refuse_invalid("name");
@@ -263,14 +268,23 @@ json_t *volume_snapshot(struct question *q)
 		refuse("too-long", "volume %s has %d snapshots already. Delete one first",
 		       volume->name, VOLUME_SNAPSHOTS_MAX);
 	name_by_time("", by_time);
-	job = make_snapshot(q, i, name ?: by_time);
-	pair_refresh(q, volume->id, name ?: by_time);
-	job_end(job, "");
+	job_end(make_snapshot(q, i, name ?: by_time), "");
+	pair_refresh(q, id, name ?: by_time);
 	return NULL;
 }
 
-static void check_back(const struct question *q, uint8_t index)
+static uint8_t index_of(const struct question *q, uint32_t id)
 {
+	int i = config_volume_by_id(q->config, id);
+
+	if (i < 0)
+		refuse("in-use", "the volume is not there any more");
+	return (uint8_t)i;
+}
+
+void snapshot_check_back(const struct question *q, uint32_t id)
+{
+	uint8_t index = index_of(q, id);
 	const struct volume_config *volume = &q->config->volumes[index];
 	const struct verdict_volume *fact = &q->facts->volumes[index];
 	const struct verdict_group *group =
@@ -296,10 +310,10 @@ static void check_back(const struct question *q, uint8_t index)
 /* The present data are kept as a snapshot, too. */
 struct steps snapshot_steps_back(const struct question *q, uint8_t volume, const char *name)
 {
-	struct steps steps = {.id = q->config->volumes[volume].id};
+	struct steps steps = {.id = q->config->volumes[volume].id, .check = snapshot_check_back};
 	char lost[NAME_SIZE];
 
-	check_back(q, volume);
+	snapshot_check_back(q, steps.id);
 	name_by_time("lost-", lost);
 	add_to_copies(q, &steps, VOLUME_CHECK, name);
 	add_to_copies(q, &steps, VOLUME_SNAPSHOT, lost);
@@ -320,8 +334,9 @@ static uint8_t who_is_out(const struct question *q, const struct verdict_volume 
 	return NODE_NONE;
 }
 
-static void check_heal(const struct question *q, uint8_t index, uint8_t keep, bool force)
+static void check_heal(const struct question *q, uint32_t id)
 {
+	uint8_t index = index_of(q, id), keep = (uint8_t)needed_object(q, "keep", "server");
 	const struct volume_config *volume = &q->config->volumes[index];
 	const struct verdict_volume *fact = &q->facts->volumes[index];
 	const char *name = q->config->nodes[keep].name;
@@ -349,7 +364,7 @@ static void check_heal(const struct question *q, uint8_t index, uint8_t keep, bo
 		       fact->group < q->facts->n_groups ? q->facts->groups[fact->group].name
 							: volume->name,
 		       volume->name, name);
-	if (!volume->thin && !force)
+	if (!volume->thin && !given_flag(q, "accept_data_loss"))
 		refuse("data-loss",
 		       "no snapshot can be kept of the data that are overwritten: volume %s is "
 		       "not thin. To accept that: --accept-data-loss",
@@ -363,7 +378,7 @@ json_t *volume_heal(struct question *q)
 	const char *keep = needed_text(q, "keep");
 	bool force = given_flag(q, "accept_data_loss");
 	bool theirs = config_find(q->config, CONFIG_SITE, keep) >= 0;
-	struct steps steps = {.id = volume->id};
+	struct steps steps = {.id = volume->id, .check = check_heal};
 	char lost[NAME_SIZE];
 	uint8_t node;
 
@@ -371,7 +386,7 @@ json_t *volume_heal(struct question *q)
 	    (theirs || strcmp(keep, q->config->cluster_name) == 0))
 		return pair_heal(q, volume, !theirs);
 	node = (uint8_t)needed_object(q, "keep", "server");
-	check_heal(q, (uint8_t)(volume - q->config->volumes), node, force);
+	check_heal(q, volume->id);
 	name_by_time("lost-", lost);
 	for (uint8_t k = 0; k < volume->n_nodes; k++)
 		if (volume->nodes[k] != node)

@@ -326,7 +326,8 @@ static void get_back(struct order *order, struct config *config)
 {
 	struct volume_config *volume = order_volume(order, config);
 
-	check_not_deleted(volume);
+	if (!volume->back || !field_is(order->q->parameters, "snapshot", volume->back))
+		snapshot_check_back(order->q, order->id);
 	volume->back = order_text(order, "snapshot");
 }
 

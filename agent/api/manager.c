@@ -43,10 +43,11 @@ static const struct {
 
 struct asked {
 	struct asking;
-	json_t *parameters;
+	char *parameters; /* as JSON */
 	struct manager *manager;
 	struct ctl_call *call; /* NULL: nobody waits for a reply */
 	bool order;	       /* it goes on without its client */
+	bool unwanted;	       /* its client has gone; it only shows whether the manager hangs */
 	bool waits;	       /* for its turn in `lane` */
 	uint8_t first_lane, tries;
 
@@ -57,7 +58,7 @@ struct asked {
 	bool acts;     /* it may have changed something, or replied: it cannot be asked again */
 	bool replying; /* the client may have got a part */
 	bool overdue;
-	ha_time due; /* for its next word */
+	ha_time sent_at, due; /* its next word is */
 	uint64_t job;
 	TAILQ_ENTRY(asked) others;
 };
@@ -93,7 +94,7 @@ static void forget(struct asked *a)
 		jobs_let_go(a->manager->api, a->job);
 	hang_up(a);
 	TAILQ_REMOVE(&a->manager->asked, a, others);
-	json_decref(a->parameters);
+	free(a->parameters);
 	free(a);
 }
 
@@ -112,9 +113,11 @@ static void give_up(struct asked *a)
 			   "ended. It may have taken effect. Check: holdfast status");
 	else if (a->call)
 		ctl_refuse(a->call, "failed",
-			   "holdfast-manager does not answer on %s. Services and failovers are not "
-			   "affected. For the reason, there: journalctl -u holdfast",
+			   "holdfast-manager does not answer on %s. What runs goes on running. For "
+			   "the reason, there: journalctl -u holdfast",
 			   host->config->nodes[host->self].name);
+	else if (a->order)
+		log_warning("%s was not carried out: holdfast-manager does not answer", a->method);
 	forget(a);
 }
 
@@ -149,8 +152,11 @@ bool manager_gone(struct manager *m, const struct ctl_call *call)
 		if (a->call != call)
 			continue;
 		a->call = NULL;
-		if (!a->order)
+		a->unwanted = !a->order;
+		if (a->unwanted && (a->line < 0 || a->pid)) {
 			forget(a);
+			m->again_at = HA_TIME_ZERO; /* it is the turn of another one */
+		}
 		return true;
 	}
 	return false;
@@ -208,6 +214,9 @@ static void take_word(struct asked *a, const struct word *word)
 		answer(a, 0);
 		break;
 	case WORD_TAKEN:
+		if (ha_time_since(clock_boot(), a->sent_at) < TAKE_US / 2)
+			a->manager->take_us = TAKE_US;
+		break;
 	default:
 		break;
 	}
@@ -223,6 +232,8 @@ static bool listen_to(struct asked *a)
 		word.text[sizeof word.text - 1] = '\0';
 		a->pid = word.pid;
 		a->overdue = false;
+		if (a->unwanted)
+			break;
 		take_word(a, &word);
 		expect_word(a);
 	}
@@ -250,16 +261,15 @@ static int on_word(sd_event_source *, int, uint32_t, void *userdata)
 
 static int send_question(const struct asked *a, int line)
 {
-	_cleanup_free_ char *text = json_dumps(a->parameters, JSON_COMPACT);
-	size_t n = text ? strlen(text) : 0;
-	_cleanup_free_ struct asking *message = text ? malloc(sizeof *message + n) : NULL;
+	size_t n = strlen(a->parameters);
+	_cleanup_free_ struct asking *message = malloc(sizeof *message + n);
 	struct file_parcel parcel = {1, {line}};
 
 	if (!message)
 		return -ENOMEM;
 	*message = *(const struct asking *)a;
-	memcpy(message + 1, text, n);
-	if (a->call && !ctl_call_is_oneway(a->call))
+	memcpy(message + 1, a->parameters, n);
+	if (a->call && !a->oneway)
 		parcel.fd[parcel.n++] = ctl_call_socket(a->call);
 	return file_send(a->manager->process.fd, message, sizeof *message + n, parcel);
 }
@@ -294,12 +304,13 @@ static bool give_turn(struct asked *a)
 		a->waits = false;
 		expect_word(a);
 		answer(a, 0);
-	} else if (m->process.fd >= 0 && !m->hangs) {
+	} else if (m->process.fd >= 0 && !m->hangs && m->again_at.us == HA_TIME_NEVER.us) {
 		a->waits = hand_over(a) < 0;
+		a->sent_at = clock_boot();
 		if (a->waits)
-			m->again_at = ha_time_add(clock_boot(), AGAIN_US);
+			m->again_at = ha_time_add(a->sent_at, AGAIN_US);
 		else
-			a->due = ha_time_add(clock_boot(), m->ready ? m->take_us : SILENCE_US);
+			a->due = ha_time_add(a->sent_at, m->ready ? m->take_us : SILENCE_US);
 	}
 	return !a->waits;
 }
@@ -309,7 +320,8 @@ static void give_turns(struct manager *m)
 	unsigned int working[LANE_COUNT_] = {0};
 	struct asked *a;
 
-	m->again_at = HA_TIME_NEVER;
+	if (ha_time_reached(m->again_at, clock_boot()))
+		m->again_at = HA_TIME_NEVER;
 	TAILQ_FOREACH(a, &m->asked, others)
 	working[a->lane] += !a->waits;
 	TAILQ_FOREACH(a, &m->asked, others)
@@ -408,28 +420,41 @@ static void say_who(const struct host *host, const struct ctl_call *call, struct
 		return;
 	asking->uid = ctl_call_uid(call);
 	asking->more = ctl_call_wants_more(call);
+	asking->oneway = ctl_call_is_oneway(call);
 	asking->admin = ctl_call_access(call) >= CTL_ACCESS_ADMIN;
+}
+
+/* As text they may be several times as long as what a client has sent. NULL: there is no memory. */
+static char *print_parameters(json_t *parameters)
+{
+	char *text = parameters ? json_dumps(parameters, JSON_COMPACT) : strdup("{}");
+
+	json_decref(parameters);
+	return text;
 }
 
 void manager_ask(struct manager *m, struct ctl_call *call, const struct asking *asking,
 		 json_t *parameters)
 {
+	_cleanup_free_ char *text = print_parameters(parameters);
 	bool order = asking->lane == LANE_ORDER && !asking->command.kind;
-	bool room = m->program[0] && (!order || !call || count_orders(m) < ORDERS_MAX);
+	bool fits = text && strlen(text) <= CTL_MESSAGE_MAX;
+	bool room = fits && m->program[0] && (!order || !call || count_orders(m) < ORDERS_MAX);
 	struct asked *a = room ? calloc(1, sizeof *a) : NULL;
 
 	if (!a) {
-		json_decref(parameters);
 		if (call && asking->command.kind)
 			command_reply_alone(call, &asking->command);
 		else if (call && !m->program[0])
 			ctl_refuse(call, "failed", MANAGER_PROGRAM " is not installed");
+		else if (call && text && !fits)
+			ctl_refuse(call, "too-long", "the parameters are too long");
 		else if (call)
 			ctl_refuse(call, "busy",
 				   "too many commands wait on this node. Try again later");
 		return;
 	}
-	*a = (struct asked){.parameters = parameters ? parameters : json_object(),
+	*a = (struct asked){.parameters = TAKE_PTR(text),
 			    .manager = m,
 			    .call = call,
 			    .order = order,
@@ -483,8 +508,6 @@ static void on_ended(void *userdata, uint64_t pause_us, const char *why)
 	struct asked *a, *next;
 	ha_time now = clock_boot();
 
-	if (pause_us == PAUSE_FIRST_US) /* it had run well for long */
-		m->take_us = m->hangs ? 2 * TAKE_US : TAKE_US;
 	if (!m->said_at.us || ha_time_since(now, m->said_at) >= SAY_US) {
 		m->said_at = now;
 		host_say(m->api->host, EVENT_MANAGER_ENDED, pause_us, 0,

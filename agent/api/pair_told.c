@@ -150,7 +150,7 @@ static bool is_heard(struct api *api, const struct pair_config *pair)
  * misses one that has lost its power within 8 s. */
 static bool is_lost(struct api *api, const struct pair_config *pair, enum pair_state state)
 {
-	return !is_heard(api, pair) && state != PAIR_STATE_ACTIVE && state != PAIR_STATE_COPYING;
+	return !is_heard(api, pair) && !pair_state_has_link(state);
 }
 
 /* Makes this site the source without the other one (rule Y7). */
