@@ -166,7 +166,7 @@ struct board {
 
 	/* when the rest was written, and the signs of then */
 	ha_time at, links_at;
-	uint64_t config_number, news;
+	uint64_t wall_us, config_number, news;
 
 	uint8_t self;
 	bool realtime, memory_locked;

@@ -188,7 +188,7 @@ static json_t *head_json(const struct question *q)
 		(void)snprintf(pending, sizeof pending, "%016" PRIx64, board->pending_hash);
 	return status_json(
 		cluster, .cluster = config->cluster_name, .self = config->nodes[q->self].name,
-		.version = HOLDFAST_VERSION, .now_wall_us = clock_wall_us(),
+		.version = HOLDFAST_VERSION, .now_wall_us = q->board->wall_us,
 		.status = cluster_status(verdict.level, q->facts),
 		.mode = cluster.intent.mode == CLUSTER_SUSPENDED ? "suspended" : "running",
 		.verdict = verdict_json(&verdict), .warnings = warnings_json(board),

@@ -290,7 +290,7 @@ void board_watch_disk(struct api *api, ha_time now)
 	struct core_peer_info peer;
 
 	core_disk_info(host->core, now, &disk);
-	for (uint8_t n = 0; n < host->config->n_nodes && disk.state != DISK_STATE_NONE; n++) {
+	for (uint8_t n = 0; n < host->config->n_nodes; n++) {
 		core_peer_info(host->core, n, now, &peer);
 		if (disk.state != DISK_STATE_WORKS || n == host->self ||
 		    peer.state != PEER_MEMBER || peer.mode != NODE_MODE_ONLINE ||
@@ -353,6 +353,7 @@ void board_write(struct api *api)
 
 	count_on(&b->signs.board_count);
 	b->at = now;
+	b->wall_us = clock_wall_us();
 	b->news = b->signs.news;
 	b->self = api->host->self;
 	b->realtime = api->realtime;

@@ -274,8 +274,13 @@ void ctl_command(struct ctl_call *call, json_t *parameters, void *userdata)
 	bool idle, force, trial, permit;
 
 	if (!ctl_get_flag(call, parameters, "wait", &command.wait) ||
-	    !find_object(api, call, parameters, &command) ||
-	    !ctl_get_flag(call, parameters, "idle", &idle) ||
+	    !find_object(api, call, parameters, &command))
+		return;
+	if (command_object(&command) == COMMAND_VOLUME) { /* which has none of the other flags */
+		command_enter(api, call, command);
+		return;
+	}
+	if (!ctl_get_flag(call, parameters, "idle", &idle) ||
 	    !ctl_get_flag(call, parameters, "force", &force) ||
 	    !ctl_get_flag(call, parameters, "while_connected", &trial) ||
 	    !ctl_get_flag(call, parameters, "permit", &permit))

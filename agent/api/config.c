@@ -396,10 +396,11 @@ void ctl_config_commit(struct ctl_call *call, json_t *parameters, void *userdata
 	struct api *api = userdata;
 	const struct apply *a = api->apply;
 	uint64_t hash;
-	bool leave;
+	bool leave, wait;
 
 	if (!read_hash(call, parameters, &hash) ||
-	    !ctl_get_flag(call, parameters, "leave_running", &leave))
+	    !ctl_get_flag(call, parameters, "leave_running", &leave) ||
+	    !ctl_get_flag(call, parameters, "wait", &wait))
 		return;
 	if (a->state != APPLY_READY || a->pending->hash != hash || a->pending_restart) {
 		ctl_refuse(call, "not-ready",
@@ -413,7 +414,8 @@ void ctl_config_commit(struct ctl_call *call, json_t *parameters, void *userdata
 				       .target = NODE_NONE,
 				       .group = UINT16_MAX,
 				       .object = UINT16_MAX,
-				       .value = hash});
+				       .value = hash,
+				       .wait = wait});
 }
 
 bool ctl_config_is_awaited(const struct api *api)
