@@ -326,8 +326,8 @@ int files_main(int argc, char **argv)
 		const char *verb;
 		size_t n;
 		int (*run)(char *const *args, char *text);
-	} verbs[] = {{"keep", 2, keep},	       {"forget", 1, forget}, {"install", 5, install},
-		     {"hash", 1, hash_file},   {"fetch", 3, fetch},   {"missing", 0, find_missing},
+	} verbs[] = {{"keep", 2, keep},	     {"forget", 1, forget}, {"install", 5, install},
+		     {"hash", 1, hash_file}, {"fetch", 3, fetch},   {"missing", 0, find_missing},
 		     {"change", 5, change}};
 	_cleanup_free_ char *text = NULL;
 	size_t n;

@@ -6,28 +6,10 @@
 #include "util/clock.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 #define LIST_DEFAULT 100
 #define WAIT_MAX_US  (600 * USEC_PER_SEC)
-
-struct progress job_failed(const char *format, ...)
-{
-	struct progress progress = {.state = JOB_FAILED};
-	va_list args;
-
-	va_start(args, format);
-	(void)vsnprintf(progress.why, sizeof progress.why, format, args);
-	va_end(args);
-	return progress;
-}
-
-struct progress job_is(bool done, unsigned int percent)
-{
-	return (struct progress){.state = done ? JOB_SUCCEEDED : JOB_RUNNING,
-				 .percent = (uint8_t)percent};
-}
 
 /* What is in the configuration is all that there was to do. */
 static struct progress done_at_once(const struct question *, const struct job *)
@@ -39,7 +21,7 @@ static struct progress done_at_once(const struct question *, const struct job *)
 static struct progress done_by_steps(const struct question *, const struct job *job)
 {
 	return job->in_hand ? job_is(false, 0)
-			    : job_failed("interrupted, since its process has ended");
+			    : job_has_failed("interrupted, since its process has ended");
 }
 
 static const struct {

@@ -184,6 +184,7 @@ void look(struct question *q)
 		make_room(q);
 	for (unsigned int i = 0; !copy_all(q, &old) || (old && i < NEWS_MAX); i++)
 		(void)line_say((struct word){.kind = WORD_LOOK});
+	q->known = nodes_known(q->config, q->core, q->self, q->now);
 	facts_collect(q);
 }
 

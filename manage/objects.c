@@ -8,6 +8,15 @@
 
 #include <string.h>
 
+json_t *status_rows(const struct question *q, size_t n, status_row *row)
+{
+	json_t *rows = or_end(json_array());
+
+	for (size_t i = 0; i < n; i++)
+		(void)json_array_append_new(rows, or_end(row(q, i)));
+	return rows;
+}
+
 /* ---- servers ---- */
 
 static const char *link_status(bool used, bool up)
@@ -117,7 +126,7 @@ static json_t *monitors_in_error(const struct question *q, uint8_t node, bool ke
 		const struct verdict_monitor *monitor = &q->facts->monitors[m];
 
 		if (node_mask_has(monitor->in_error, node) &&
-		    (!keep_away || monitor->critical || monitor->gate == GATE_REQUIRED))
+		    (!keep_away || monitor_keeps_away(&q->config->monitors[m])))
 			(void)json_array_append_new(names, json_string(monitor->name));
 	}
 	return names;
@@ -178,15 +187,6 @@ json_t *status_server(const struct question *q, size_t index)
 
 /* ---- groups ---- */
 
-/* What an absent node said last is history: nothing is known of it now. Without a quorum for
- * the next one, the view still has those who are silent. */
-static bool state_known(const struct question *q, uint8_t node)
-{
-	const struct verdict_node *fact = &q->facts->nodes[node];
-
-	return node == q->self || (fact->member && fact->state != PEER_SILENT);
-}
-
 /* Who has left and is not heard may have come back where we do not hear him. */
 static bool is_known_stopped(const struct question *q, uint8_t node)
 {
@@ -214,7 +214,7 @@ static const char *group_status(const struct question *q, const struct core_grou
 
 	if (group_is_given_up(info))
 		return "Error";
-	if (info->current != NODE_NONE && !state_known(q, info->current))
+	if (info->current != NODE_NONE && !node_mask_has(q->known, info->current))
 		return "Unknown";
 	if (info->state == GROUP_OFFLINE && !knows_all(q))
 		return "Unknown";
@@ -282,40 +282,6 @@ static const char *enforcement(const struct question *q, uint16_t g)
 	return q->board->kernel.enforces[g] ? "kernel" : "agent";
 }
 
-static void add_obstacle(json_t *obstacles, const char *server, const char *what)
-{
-	(void)json_array_append_new(obstacles,
-				    json_pack("{s:s, s:s}", "server", server, "what", what));
-}
-
-static json_t *obstacles_json(const struct question *q, const struct group_config *config,
-			      const struct core_group_info *info)
-{
-	json_t *obstacles = json_array();
-
-	for (uint8_t k = 0; k < config->n_nodes; k++) {
-		uint8_t n = config->nodes[k];
-		enum group_obstacle obstacle = (enum group_obstacle)info->obstacle[n];
-		const char *name = q->config->nodes[n].name;
-
-		if (obstacle != OBSTACLE_NONE)
-			add_obstacle(obstacles, name, group_obstacle_to_string(obstacle));
-		if (node_mask_has(info->shut_out, n))
-			add_obstacle(obstacles, name, "gate");
-	}
-	return obstacles;
-}
-
-static json_t *allowed_names(const struct question *q, const struct group_config *config)
-{
-	json_t *names = json_array();
-
-	for (uint8_t k = 0; k < config->n_nodes; k++)
-		(void)json_array_append_new(names,
-					    json_string(q->config->nodes[config->nodes[k]].name));
-	return names;
-}
-
 json_t *status_group(const struct question *q, size_t index)
 {
 	uint16_t g = (uint16_t)index;
@@ -333,7 +299,7 @@ json_t *status_group(const struct question *q, size_t index)
 		.start = config->autostart ? "auto" : "manual",
 		.failover = config->failover_manual ? "manual" : "auto",
 		.failback = config->failback ? "auto" : "manual",
-		.servers = allowed_names(q, config), .resources = resource_names(q, g),
+		.servers = status_candidates(q->config, g), .resources = resource_names(q, g),
 		.start_after = group_names(q, config->start_after, config->n_start_after),
 		.stop_after = group_names(q, config->stop_after, config->n_stop_after),
 		.exclusions = exclusion_names(q, g), .enforcement = enforcement(q, g),
@@ -343,25 +309,10 @@ json_t *status_group(const struct question *q, size_t index)
 		.failed_on = status_nodes(q->config, info.failed_on),
 		.may_run_on = names_node(q->config, info.may_run_on),
 		.cause = intent_cause_to_string((enum intent_cause)info.intent.cause),
-		.obstacles = obstacles_json(q, config, &info));
+		.obstacles = status_obstacles(q->config, g, &info));
 }
 
 /* ---- resources ---- */
-
-/* How a state is called; and of the states on all nodes the highest rank is the resource's. */
-static const struct {
-	const char *word;
-	unsigned int rank;
-} resource_states[RESOURCE_STATE_COUNT_] = {
-	[RESOURCE_OFFLINE] = {"Offline", 1},
-	[RESOURCE_UNKNOWN] = {"Unknown", 2},
-	[RESOURCE_STOPPING] = {"Offline Pending", 3},
-	[RESOURCE_START_FAILED] = {"Online Failure", 4},
-	[RESOURCE_STOP_FAILED] = {"Offline Failure", 5},
-	[RESOURCE_STARTING] = {"Online Pending", 6},
-	[RESOURCE_ONLINE] = {"Online", 7},
-	[RESOURCE_STANDBY] = {"Offline", 1}, /* listed apart, in "standby" */
-};
 
 /* Since its own check last found it running here. */
 static uint64_t found_us(const struct question *q, uint16_t resource)
@@ -378,40 +329,31 @@ json_t *status_resource(const struct question *q, size_t index)
 	uint16_t i = (uint16_t)index;
 	const struct resource_config *config = &q->config->resources[i];
 	const struct group_config *group = &q->config->groups[config->group];
-	json_t *servers = json_array(), *standby = json_array();
-	enum resource_state best = RESOURCE_OFFLINE;
-	uint8_t current = NODE_NONE;
+	struct resource_summary all = resource_summary(q->config, q->core, i, q->known);
+	json_t *servers = json_array();
 	bool unknown = !knows_all(q);
 
 	for (uint8_t k = 0; k < group->n_nodes; k++) {
 		uint8_t node = group->nodes[k];
-		enum resource_state state = RESOURCE_OFFLINE;
+		enum resource_state state = core_resource_state(q->core, i, node);
+		bool known = node_mask_has(q->known, node);
 
-		unknown |= q->facts->nodes[node].member && !state_known(q, node);
-		if (state_known(q, node))
-			state = core_resource_state(q->core, i, node);
-		if (state == RESOURCE_STANDBY)
-			(void)json_array_append_new(standby,
-						    json_string(q->config->nodes[node].name));
+		unknown |= q->facts->nodes[node].member && !known;
 		/* Most are offline on most nodes: left out, or a status would be megabytes. */
-		if (state == RESOURCE_OFFLINE || state == RESOURCE_STANDBY)
-			continue;
-		(void)json_array_append_new(
-			servers, json_pack("{s:s, s:s}", "server", q->config->nodes[node].name,
-					   "status", resource_states[state].word));
-		if (resource_states[state].rank <= resource_states[best].rank)
-			continue;
-		best = state;
-		current = node;
+		if (known && state != RESOURCE_OFFLINE && state != RESOURCE_STANDBY)
+			(void)json_array_append_new(servers,
+						    json_pack("{s:s, s:s}", "server",
+							      q->config->nodes[node].name, "status",
+							      resource_state_word(state)));
 	}
 	return status_json(
 		resource, .name = config->name,
-		.status = best == RESOURCE_OFFLINE && unknown ? "Unknown"
-							      : resource_states[best].word,
-		.current = names_node(q->config, current), .type = config->type->name,
+		.status = all.current == NODE_NONE && unknown ? "Unknown"
+							      : resource_state_word(all.state),
+		.current = names_node(q->config, all.current), .type = config->type->name,
 		.comment = config->comment, .group = group->name, .found_us = found_us(q, i),
 		.stopped = command_has_stopped(q->config, q->core, i, q->now), .servers = servers,
-		.standby = standby);
+		.standby = status_nodes(q->config, all.standby));
 }
 
 /* ---- monitors ---- */

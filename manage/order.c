@@ -5,6 +5,7 @@
 #include "util/clock.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -121,8 +122,11 @@ static bool changes(const struct question *q, const char *managed)
 static bool apply(struct question *q, const char *managed, bool late)
 {
 	char base[17], why[TRANSACTION_WHY];
+	json_t *status = json_pack("{s:o, s:o}", "servers",
+				   status_rows(q, config_count_nodes(q->config), status_server),
+				   "groups", status_rows(q, q->config->n_groups, status_group));
 	struct transaction t = {.socket = q->config->socket_path,
-				.status = or_end(status_of(q, NULL)),
+				.status = or_end(status),
 				.text = managed,
 				.base = base};
 	bool refused;
@@ -177,4 +181,23 @@ json_t *order_job(struct question *q, struct order order, order_edit *edit, uint
 void order_own(struct question *q, order_edit *edit)
 {
 	order_carry_out(q, &(struct order){.id = q->id}, edit);
+}
+
+/* ---- how far a job is ---- */
+
+struct progress job_has_failed(const char *format, ...)
+{
+	struct progress progress = {.state = JOB_FAILED};
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(progress.why, sizeof progress.why, format, args);
+	va_end(args);
+	return progress;
+}
+
+struct progress job_is(bool done, unsigned int percent)
+{
+	return (struct progress){.state = done ? JOB_SUCCEEDED : JOB_RUNNING,
+				 .percent = (uint8_t)percent};
 }

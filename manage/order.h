@@ -58,7 +58,7 @@ struct progress {
 	order_edit *undo; /* takes back what the failed job has changed; NULL: nothing does */
 };
 typedef struct progress job_look(const struct question *q, const struct job *job);
-struct progress job_failed(const char *format, ...) __attribute__((format(printf, 1, 2)));
+struct progress job_has_failed(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* JOB_SUCCEEDED if `done`, else JOB_RUNNING. */
 struct progress job_is(bool done, unsigned int percent);
 
@@ -105,7 +105,7 @@ struct steps snapshot_steps_back(const struct question *q, uint8_t volume, const
 
 /* ---- sites.c, pairs.c, accounts.c ---- */
 
-question_fn site_offer, site_complete, site_remove, answer_site_list;
+question_fn site_offer, site_complete, site_unpair, answer_site_list;
 order_edit site_seal_anew, site_update;
 
 question_fn pair_start, pair_complete, pair_modify, pair_switch, pair_remove;

@@ -511,8 +511,8 @@ static void take(struct order *order, struct config *config)
 	const struct pair_config *pair = find(order, config);
 	const struct board_pair *known = known_of(order->q, order->id);
 
-	if (!pair->source && (is_heard(order->q, pair) || !known->whole ||
-			      pair_state_has_link(known->state)))
+	if (!pair->source &&
+	    (is_heard(order->q, pair) || !known->whole || pair_state_has_link(known->state)))
 		refuse("in-use", "site %s is back, and keeps volume %s", pair->site, order->object);
 	decide(order, config);
 }
@@ -750,7 +750,7 @@ struct progress pair_job_look(const struct question *q, const struct job *job)
 	const struct pair_told *told = pair ? told_of(q, pair) : NULL;
 
 	if (!pair)
-		return job_failed("the pair was ended meanwhile");
+		return job_has_failed("the pair was ended meanwhile");
 	if (job->kind == JOB_PAIR_COMPLETE)
 		return job_is((told && !told->waiting) ||
 				      clock_wall_us() > job->began_wall_us + BOUND_US,
@@ -763,6 +763,6 @@ struct progress pair_job_look(const struct question *q, const struct job *job)
 		return job_is(true, 0);
 	if (pair->until_s)
 		return job_is(false, 0);
-	return job_failed("not possible in time. It stays at %s",
-			  pair->source ? "this site" : pair->site);
+	return job_has_failed("not possible in time. It stays at %s",
+			      pair->source ? "this site" : pair->site);
 }

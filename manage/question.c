@@ -2,8 +2,6 @@
 /* Who answers which question, and the parameters that it was given. */
 #include "manage/order.h"
 
-#include "report/kind.h"
-
 #include <string.h>
 #include <sys/resource.h>
 
@@ -40,7 +38,7 @@ static const struct {
 	{"PairSwitch", .answer = pair_switch},
 	{"PairRemove", .answer = pair_remove},
 	{"SiteList", .answer = answer_site_list},
-	{"SiteRemove", .answer = site_remove},
+	{"SiteRemove", .answer = site_unpair},
 	{"AccountList", .answer = answer_account_list},
 	{"AccountAdd", .answer = account_add},
 	{"AccountRemove", .answer = account_remove},
@@ -82,62 +80,4 @@ void question_answer(struct question *q, int line, int client)
 	else
 		reply(answers[i].answer(q));
 	_exit(EXIT_SUCCESS);
-}
-
-/* ---- parameters ---- */
-
-const json_t *given(const struct question *q, const char *name)
-{
-	const json_t *value = json_object_get(q->parameters, name);
-
-	return json_is_null(value) ? NULL : value;
-}
-
-const char *given_text(const struct question *q, const char *name)
-{
-	return given(q, name) ? needed_text(q, name) : NULL;
-}
-
-const char *needed_text(const struct question *q, const char *name)
-{
-	const char *text = json_string_value(given(q, name));
-
-	if (!text)
-		refuse_invalid(name);
-	return text;
-}
-
-uint64_t given_number(const struct question *q, const char *name, uint64_t fallback)
-{
-	const json_t *value = given(q, name);
-
-	if (value && (!json_is_integer(value) || json_integer_value(value) < 0))
-		refuse_invalid(name);
-	return value ? (uint64_t)json_integer_value(value) : fallback;
-}
-
-bool given_flag(const struct question *q, const char *name)
-{
-	const json_t *value = given(q, name);
-
-	if (value && !json_is_boolean(value))
-		refuse_invalid(name);
-	return json_is_true(value);
-}
-
-uint16_t needed_object(const struct question *q, const char *name, const char *kind)
-{
-	enum config_section section = kind_find(kind)->section;
-	const char *text = needed_text(q, name);
-	int i = section == CONFIG_VOLUME ? config_find_volume(q->config, text) /* also by its id */
-					 : config_find(q->config, section, text);
-
-	if (i < 0)
-		refuse_no_such(kind, text);
-	return (uint16_t)i;
-}
-
-const struct volume_config *needed_volume(const struct question *q)
-{
-	return &q->config->volumes[needed_object(q, "volume", "volume")];
 }

@@ -13,6 +13,7 @@
 #include "include/manager.h"
 #include "include/status.h"
 #include "include/store.h"
+#include "report/rows.h"
 #include "report/verdict.h"
 
 struct question {
@@ -27,6 +28,7 @@ struct question {
 	const struct core *core;
 	const struct board *board;
 	struct verdict_facts *facts;
+	node_mask known; /* nodes_known() */
 	uint8_t self;
 	ha_time now;
 };
@@ -48,7 +50,7 @@ void facts_collect(const struct question *q);
  * not known. */
 const char *facts_obstacle(const struct question *q, uint16_t group, uint8_t node);
 
-/* ---- question.c: parameters. One of another type is refused; null is one that is left out ---- */
+/* ---- given.c: parameters. One of another type is refused; null is one that is left out ---- */
 
 const json_t *given(const struct question *q, const char *name);
 const char *given_text(const struct question *q, const char *name);
@@ -58,6 +60,8 @@ bool given_flag(const struct question *q, const char *name);
 /* The index of the "group", "server" or "volume" that the parameter `name` names. */
 uint16_t needed_object(const struct question *q, const char *name, const char *kind);
 const struct volume_config *needed_volume(const struct question *q);
+
+/* ---- question.c ---- */
 
 /* Works on the question until it is answered. `client` -1: nobody waits. */
 _Noreturn void question_answer(struct question *q, int line, int client);
@@ -97,13 +101,11 @@ void *or_end(void *memory);
 
 /* status.c */
 question_fn answer_status, answer_ratio;
-/* With the lists that the array `only` names; NULL: with all. */
-json_t *status_of(const struct question *q, const json_t *only);
-json_t *status_nodes(const struct config *config, node_mask nodes);
 
 /* objects.c: a row of the status each */
 typedef json_t *status_row(const struct question *q, size_t index);
 status_row status_server, status_group, status_resource, status_monitor, status_exclusion;
+json_t *status_rows(const struct question *q, size_t n, status_row *row);
 
 /* fencing.c */
 question_fn answer_fence_status;

@@ -179,7 +179,7 @@ static void drop(struct order *order, struct config *config)
 }
 
 /* By its name, or its number. */
-json_t *site_remove(struct question *q)
+json_t *site_unpair(struct question *q)
 {
 	const char *name = needed_text(q, "site");
 	uint64_t id;

@@ -7,17 +7,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-json_t *status_nodes(const struct config *config, node_mask nodes)
-{
-	json_t *names = json_array();
-	unsigned int n;
-
-	node_mask_for_each (n, nodes)
-		if (n < config->n_nodes)
-			(void)json_array_append_new(names, json_string(config->nodes[n].name));
-	return names;
-}
-
 static const char *or_null(const char *text)
 {
 	return *text ? text : NULL;
@@ -216,8 +205,9 @@ static json_t *head_json(const struct question *q)
 
 /* ---- the methods ---- */
 
-json_t *status_of(const struct question *q, const json_t *only)
+json_t *answer_status(struct question *q)
 {
+	const json_t *only = given(q, "lists");
 	const struct config *config = q->config;
 	const struct {
 		const char *name;
@@ -234,24 +224,13 @@ json_t *status_of(const struct question *q, const json_t *only)
 	};
 	json_t *status = or_end(head_json(q));
 
-	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
-		json_t *rows;
-
-		if (only && !names_have(only, lists[i].name))
-			continue;
-		rows = json_array();
-		for (size_t k = 0; k < lists[i].n; k++)
-			(void)json_array_append_new(rows, or_end(lists[i].row(q, k)));
-		(void)json_object_set_new(status, lists[i].name, rows);
-	}
-	return status;
-}
-
-json_t *answer_status(struct question *q)
-{
-	if (given(q, "lists") && !json_is_array(given(q, "lists")))
+	if (only && !json_is_array(only))
 		refuse_invalid("lists");
-	return json_pack("{s:o}", "status", status_of(q, given(q, "lists")));
+	for (size_t i = 0; i < sizeof lists / sizeof *lists; i++)
+		if (!only || names_have(only, lists[i].name))
+			(void)json_object_set_new(status, lists[i].name,
+						  status_rows(q, lists[i].n, lists[i].row));
+	return json_pack("{s:o}", "status", status);
 }
 
 json_t *answer_ratio(struct question *q)

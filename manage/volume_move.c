@@ -294,9 +294,9 @@ struct progress move_job_look(const struct question *q, const struct job *job)
 	enum config_move stage;
 
 	if (i < 0 || volume->deleted_s)
-		return job_failed("the volume was deleted meanwhile");
+		return job_has_failed("the volume was deleted meanwhile");
 	if (volume->moved_s != job->value)
-		return job_failed("it was taken back");
+		return job_has_failed("it was taken back");
 	stage = config_move_of(q->config, volume);
 	if (stage == CONFIG_MOVE_NONE)
 		return job_is(true, 0);
@@ -308,7 +308,7 @@ struct progress move_job_look(const struct question *q, const struct job *job)
 		return job_is(false, 0);
 	if (stage == CONFIG_MOVE_MAKES && fact->trouble[node] &&
 	    clock_wall_us() >= job->began_wall_us + TELL_US)
-		return job_failed("%s: %s", volume->to, fact->trouble[node]);
+		return job_has_failed("%s: %s", volume->to, fact->trouble[node]);
 	/* until DRBD begins it says 100 */
 	if (stage == CONFIG_MOVE_COPIES && fact->on[node].copy == COPY_PARTIAL)
 		return job_is(false, fact->on[node].percent % 100U);

@@ -396,7 +396,7 @@ static struct progress look_at_new(const struct question *q, const struct job *j
 	bool online;
 
 	if (trouble && fact->fresh && asked && clock_wall_us() > job->began_wall_us + PATIENCE_US) {
-		struct progress failed = job_failed("%s", trouble);
+		struct progress failed = job_has_failed("%s", trouble);
 
 		failed.undo = take_back;
 		return failed;
@@ -429,7 +429,7 @@ struct progress volume_job_look(const struct question *q, const struct job *job)
 	if (i < 0)
 		return job->kind == JOB_VOLUME_DELETE
 			       ? job_is(true, 0)
-			       : job_failed("the volume was deleted meanwhile");
+			       : job_has_failed("the volume was deleted meanwhile");
 	if (job->kind == JOB_VOLUME_CREATE)
 		return look_at_new(q, job, (uint8_t)i);
 	if (job->kind == JOB_VOLUME_DELETE)
@@ -438,7 +438,7 @@ struct progress volume_job_look(const struct question *q, const struct job *job)
 		return job_is(true, 0);
 	if ((job->kind == JOB_VOLUME_RESTORE || q->config->volumes[i].bytes < job->value) &&
 	    clock_wall_us() > job->began_wall_us + RESIZE_US)
-		return job_failed("the nodes did not accept the change of the configuration");
+		return job_has_failed("the nodes did not accept the change of the configuration");
 	if (job->kind == JOB_VOLUME_MODIFY && q->own)
 		say_grown(job, &q->board->volumes[i].report);
 	return job_is(false, 0);

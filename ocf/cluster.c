@@ -13,7 +13,6 @@
 #include <string.h>
 #include <sys/file.h>
 
-#define PATIENT_US  (30 * USEC_PER_SEC) /* holdfast-manager may have to be replaced */
 #define STATUS_US   (2 * USEC_PER_SEC) /* a demotion may wait for it */
 #define EXCHANGE_US (12 * USEC_PER_SEC)
 
@@ -54,11 +53,9 @@ static json_t *ask(const struct ocf *o, const char *node, const char *method, js
 void cluster_look(struct ocf *o)
 {
 	_cleanup_json_ json_t *reply =
-		ask(o, NULL, "GetStatus",
-		    json_pack("{s:[s,s,s]}", "lists", "servers", "groups", "resources"),
-		    o->patient ? PATIENT_US : STATUS_US);
+		ask(o, NULL, "OcfLook", json_pack("{s:s}", "resource", o->resource), STATUS_US);
 
-	replace(&o->status, json_incref(json_object_get(reply, "status")));
+	replace(&o->status, json_incref(json_object_get(reply, "scene")));
 }
 
 /* ---- files ---- */
@@ -241,8 +238,7 @@ static int gather(struct ocf *o, json_t *copies)
 			(void)json_array_append_new(knowing, json_string(name));
 		(void)json_object_set_new(copies, name, copy);
 	}
-	if (json_is_object(json_object_get(o->status, "quorum_disk")) &&
-	    !judge_current(SCENE(o), knowing))
+	if (field_bool(o->status, "has_disk") && !judge_current(SCENE(o), knowing))
 		ask_disk(o, nothing);
 	return !o->promotable || judge_current(SCENE(o), knowing) ? 0 : fail_stale(o);
 }

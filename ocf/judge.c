@@ -165,7 +165,7 @@ static bool could_have_it(const struct scene *s, const char *node, bool patient)
 	const json_t *server = field_find(s->status, "servers", node);
 
 	return scene_is_active(s, node) && field_is(server, "mode", "online") &&
-	       !json_array_size(field_array(server, "critical_in_error")) &&
+	       !field_bool(server, "unfit") &&
 	       !names_have(field_array(scene_group(s), "failed_on"), node) &&
 	       (patient || !has_obstacle(s, node)) && judge_fitness(s, node) == FIT;
 }

@@ -10,7 +10,7 @@
 
 struct scene {
 	const char *resource;
-	const json_t *status; /* NULL: holdfastd does not answer */
+	const json_t *status; /* from OcfLook; NULL: holdfastd does not answer */
 	const json_t *values;
 };
 

@@ -19,7 +19,6 @@ struct ocf {
 
 	/* of a step */
 	char *agent;
-	bool patient; /* nothing can be done without the status */
 	json_t *nodes;	/* of its group */
 	json_t *memory; /* from one step to the next, see steps.c */
 };

@@ -658,7 +658,7 @@ static int tend(struct ocf *o)
 
 	if (o->promotable && r < 0 && !judge_still_current(SCENE(o)))
 		return r == -ENOLINK || r == -EAGAIN ? TENDED_UNSURE : refuse(o, TENDED_NO_START);
-	if (field_is(o->status, "mode", "suspended")) /* a person may be at work on it */
+	if (field_bool(o->status, "suspended")) /* a person may be at work on it */
 		return o->promotable ? verdict(o) : TENDED_READY;
 	fit = o->promotable ? fitness(o) : FIT;
 	if (fit == UNFIT_STOPPED || fit == UNFIT_BANNED)
@@ -684,7 +684,6 @@ int steps_main(struct ocf *o, const char *step)
 		return refuse(o, ocf_fail(o, FAILED, "there is no step %s", step));
 	if (agent_prepare(o) < 0)
 		return refuse(o, tends ? TENDED_NO_START : FAILED);
-	o->patient = steps[i].run == start || steps[i].run == promote;
 	memory_load(o);
 	cluster_load(o);
 	cluster_look(o);

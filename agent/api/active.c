@@ -319,7 +319,7 @@ void ctl_peer_demote(struct ctl_call *call, json_t *parameters, void *userdata)
 	struct command command = {
 		.kind = REQUEST_SITE_DEMOTE, .target = NODE_NONE, .group = UINT16_MAX};
 	struct api *api = userdata;
-	int i = site_caller(api, call);
+	int i = site_caller(api, call, "site-");
 	struct core_site_info info;
 	uint64_t term;
 

@@ -142,6 +142,7 @@ static const struct ctl_method methods[] = {
 	{METHOD("AccountAdd"), CTL_ACCESS_OPERATE, ask_order},
 	{METHOD("AccountRemove"), CTL_ACCESS_OPERATE, ask_order},
 	{METHOD("AccountList"), CTL_ACCESS_VIEW, ask_short},
+	{METHOD("OcfLook"), CTL_ACCESS_ADMIN, ctl_ocf_look},
 	{METHOD("OcfExchange"), CTL_ACCESS_ADMIN, ctl_ocf_exchange},
 	{METHOD("ConfigPut"), CTL_ACCESS_ADMIN, ctl_config_put},
 	{METHOD("ConfigPrepare"), CTL_ACCESS_ADMIN, ctl_config_prepare},

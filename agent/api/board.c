@@ -209,7 +209,6 @@ static void write_config(const struct api *api, struct board *b)
 	b->applied_wall_us = apply->wall_us;
 	b->pending_hash =
 		apply->state == APPLY_READY && !apply->given_up ? apply->pending->hash : 0;
-	b->changing = manager_is_changing(api->manager);
 	COPY_TEXT(b->config_problem, apply->problem);
 	for (b->n_warnings = 0; b->n_warnings < api->warnings->n; b->n_warnings++)
 		COPY_TEXT(b->warnings[b->n_warnings], api->warnings->text[b->n_warnings]);
@@ -346,7 +345,7 @@ static void write_copies(struct api *api, ha_time now, struct board *b)
 
 /* ---- the whole ---- */
 
-void board_write(struct api *api)
+void board_write(struct api *api, bool changing)
 {
 	struct board *b = api->board;
 	ha_time now = clock_boot();
@@ -355,6 +354,7 @@ void board_write(struct api *api)
 	b->at = now;
 	b->wall_us = clock_wall_us();
 	b->news = b->signs.news;
+	b->changing = changing;
 	b->self = api->host->self;
 	b->realtime = api->realtime;
 	b->memory_locked = api->memory_locked;

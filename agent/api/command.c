@@ -17,24 +17,6 @@ void command_tell(struct api *api, struct ctl_call *call, const struct command *
 	manager_ask(api->manager, call, &asking, NULL);
 }
 
-void command_reply_alone(struct ctl_call *call, const struct command *command)
-{
-	const char *word = answer_code_to_string((enum answer_code)command->code);
-
-	if (command->code != ANSWER_ACCEPTED && command->code != ANSWER_NOTHING_TO_DO)
-		ctl_refuse(call, word,
-			   "the cluster has answered \"%s\". holdfast-manager, which would explain "
-			   "that, does not answer",
-			   word);
-	else if (command->wait)
-		ctl_refuse(
-			call, answer_code_to_string(ANSWER_TIMEOUT),
-			"the command was accepted, but holdfast-manager, which would tell how it "
-			"ends, does not answer");
-	else
-		ctl_reply_checked(call, json_pack("{s:s}", "answer", word));
-}
-
 /* It may end this agent, or change its configuration: who does not wait for its end is answered at
  * once (rules O2, C2). */
 static bool is_answered_at_once(const struct api *api, const struct command *c)

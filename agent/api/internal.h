@@ -12,7 +12,7 @@
 /* ---- the methods that holdfastd answers itself, or begins to ---- */
 
 ctl_handler ctl_command, ctl_ratio_set, ctl_volume_step;
-ctl_handler ctl_fence_history, ctl_fence_order, ctl_ocf_exchange;
+ctl_handler ctl_fence_history, ctl_fence_order, ctl_ocf_look, ctl_ocf_exchange;
 ctl_handler ctl_config_put, ctl_config_prepare, ctl_config_reserve, ctl_config_forget;
 ctl_handler ctl_config_commit, ctl_config_install, ctl_config_get;
 ctl_handler ctl_site_start, ctl_site_complete, ctl_site_status, ctl_site_order, ctl_site_failover;
@@ -40,7 +40,8 @@ bool manager_gone(struct manager *manager, const struct ctl_call *call);
 
 _must_check_ int board_open(struct api *api);
 void board_close(struct api *api);
-void board_write(struct api *api);
+/* `changing`: an order changes the configuration just now. */
+void board_write(struct api *api, bool changing);
 bool board_is_in_turn(const struct board *board);
 void board_config_changed(struct api *api);
 
@@ -59,8 +60,6 @@ void jobs_say_grown(struct api *api, uint32_t id, uint64_t bytes);
 void command_enter(struct api *api, struct ctl_call *call, struct command command);
 /* Has the manager tell the client of the command's `code`, and follow it if he waits. */
 void command_tell(struct api *api, struct ctl_call *call, const struct command *command);
-/* Tells the client as much of it as is known without the manager. */
-void command_reply_alone(struct ctl_call *call, const struct command *command);
 void commands_gone(struct api *api, const struct ctl_call *call);
 
 /* Hands the command that makes a fault to the core, as command_enter() does. */
@@ -72,15 +71,13 @@ void trials_progress(struct api *api, ha_time now);
 
 /* ---- site.c, peer.c, active.c ---- */
 
-/* What is heard of the site `id`; a new entry if there is none. Never NULL. */
-struct site_heard *site_heard(struct api *api, uint32_t id);
 /* The answer to the key that somebody here uses (PeerPair), or why there is none. */
 void site_answered(struct api *api, const json_t *parameters);
 void sites_progress(struct api *api, ha_time now);
 bool sites_gone(struct api *api, const struct ctl_call *call);
-/* Who asks, as the process has found by his key, of a site that is paired; -1: it is nobody, and
- * the call has been answered. */
-int site_caller(const struct api *api, struct ctl_call *call);
+/* The site that asks, as holdfast-site has found by its key. `prefix`: "site-" if it has to be paired,
+ * "first-" if it is about to be. -1: it is no such site, and the call has been answered. */
+int site_caller(const struct api *api, struct ctl_call *call, const char *prefix);
 
 /* Adds what this cluster is to what it says of itself; takes in what the other one says. */
 void active_tell(struct api *api, const struct site_config *site, json_t *say);
@@ -102,6 +99,8 @@ bool active_pass_on(struct api *api, struct ctl_call *call, const struct command
 
 /* What is known of the pair of volume `id`; a new entry if there is none. Never NULL. */
 struct pair_live *pair_live(struct api *api, uint32_t id);
+/* What is heard of the site `id`; a new entry if there is none. Never NULL. */
+struct site_heard *site_heard(struct api *api, uint32_t id);
 /* What is heard of the pair's site; NULL: it has none. */
 const struct site_heard *pair_site(struct api *api, const struct pair_config *pair);
 /* The newest that is known of its term at the other site. */
@@ -157,6 +156,8 @@ void ctl_reply_checked(struct ctl_call *call, json_t *parameters);
 /* Refused: a stable word, and a sentence. */
 void ctl_refuse(struct ctl_call *call, const char *answer, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
+/* Tells the client as much of a command as is known without the manager. */
+void command_reply_alone(struct ctl_call *call, const struct command *command);
 /* Optional parameters. False: one has another type, and the call has been answered. */
 bool ctl_get_number(struct ctl_call *call, const json_t *parameters, const char *name,
 		    uint64_t fallback, uint64_t *ret);

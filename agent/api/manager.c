@@ -174,7 +174,7 @@ static void expect_word(struct asked *a)
 /* A process that has gone is noticed by the end of its line. */
 static void answer(struct asked *a, uint64_t number)
 {
-	board_write(a->manager->api);
+	board_write(a->manager->api, manager_is_changing(a->manager));
 	(void)send(a->line, &number, sizeof number, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
@@ -282,7 +282,7 @@ static int hand_over(struct asked *a)
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, line) < 0)
 		return -errno;
 	a->line = line[0];
-	board_write(api);
+	board_write(api, manager_is_changing(a->manager));
 	r = sd_event_add_io(api->host->event, &a->source, a->line, EPOLLIN, on_word, a);
 	if (r >= 0)
 		r = sd_event_source_set_priority(a->source, AGENT_PRIORITY_STREAM);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* OcfExchange: what OCF agents keep in the cluster (docs/roles.md, G71). Another process reads,
- * merges and writes it. */
+/* What holdfast-ocf asks for (docs/roles.md). Failovers depend on it, so it is not left to the
+ * manager. */
 #include "agent/api/internal.h"
 #include "include/ocf_roles.h"
+#include "include/resource.h"
+#include "report/rows.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/program.h"
@@ -12,6 +14,99 @@
 #include <string.h>
 
 #define LIMIT_US (10 * USEC_PER_SEC)
+
+/* ---- OcfLook: what the status says about one resource, by the same names ---- */
+
+static json_t *look_at_servers(const struct host *host, ha_time now)
+{
+	const struct config *config = host->config;
+	json_t *servers = json_array();
+	node_mask unfit = 0;
+
+	for (uint16_t m = 0; m < config->n_monitors; m++) {
+		struct core_monitor_info info;
+
+		if (!monitor_keeps_away(&config->monitors[m]))
+			continue;
+		core_monitor_info(host->core, m, &info);
+		for (uint8_t n = 0; n < config->n_nodes; n++)
+			unfit |= info.on[n].status == MONITOR_ERROR ? node_bit(n) : 0;
+	}
+	for (size_t i = 0; i < config_count_nodes(config); i++) {
+		const struct node_config *node = config_node(config, i);
+		uint8_t n = (uint8_t)(node - config->nodes);
+		struct core_peer_info info;
+
+		core_peer_info(host->core, n, now, &info);
+		(void)json_array_append_new(
+			servers, json_pack("{s:s, s:i, s:I, s:s, s:b}", "name", node->name, "votes",
+					   node->votes, "incarnation", (json_int_t)info.incarnation,
+					   "mode", node_mode_to_string((enum node_mode)info.phase),
+					   "unfit", node_mask_has(unfit, n)));
+	}
+	return servers;
+}
+
+static json_t *look_at_group(const struct host *host, uint16_t g, ha_time now)
+{
+	const struct config *config = host->config;
+	struct core_group_info info;
+
+	core_group_info(host->core, g, now, &info);
+	return json_pack("{s:s, s:s, s:s?, s:o, s:o, s:o}", "name", config->groups[g].name,
+			 "wanted", info.intent.wanted == WANTED_ONLINE ? "online" : "offline",
+			 "owner", names_node(config, info.intent.owner), "servers",
+			 status_candidates(config, g), "failed_on",
+			 status_nodes(config, info.failed_on), "obstacles",
+			 status_obstacles(config, g, &info));
+}
+
+static json_t *look_at_resource(const struct host *host, uint16_t i, ha_time now)
+{
+	const struct config *config = host->config;
+	const struct resource_config *resource = &config->resources[i];
+	struct resource_summary all = resource_summary(
+		config, host->core, i, nodes_known(config, host->core, host->self, now));
+
+	return json_pack("{s:s, s:s, s:s, s:s, s:s?, s:o}", "name", resource->name, "type",
+			 resource->type->name, "group", config->groups[resource->group].name,
+			 "status", resource_state_word(all.state), "current",
+			 names_node(config, all.current), "standby",
+			 status_nodes(config, all.standby));
+}
+
+void ctl_ocf_look(struct ctl_call *call, json_t *parameters, void *userdata)
+{
+	const struct host *host = ((struct api *)userdata)->host;
+	const struct config *config = host->config;
+	int i = config_find_resource(config, field_string(parameters, "resource"));
+	ha_time now = clock_boot();
+	struct core_cluster_info cluster;
+	struct core_disk_info disk;
+	struct core_self_info self;
+
+	if (i < 0) {
+		ctl_reply_checked(call, json_pack("{s:{}}", "scene"));
+		return;
+	}
+	core_self_info(host->core, now, &self);
+	core_cluster_info(host->core, now, &cluster);
+	core_disk_info(host->core, now, &disk);
+	ctl_reply_checked(
+		call,
+		json_pack("{s:{s:s, s:b, s:b, s:b, s:b, s:{s:I, s:o}, s:o, s:[o], s:[o]}}", "scene",
+			  "self", config->nodes[host->self].name, "suspended",
+			  cluster.intent.mode == CLUSTER_SUSPENDED, "lease_valid", self.lease_valid,
+			  "alone", self.alone, "has_disk", disk.state != DISK_STATE_NONE, "view",
+			  "epoch", (json_int_t)self.view.epoch, "members",
+			  status_nodes(config, self.view.members), "servers",
+			  look_at_servers(host, now), "groups",
+			  look_at_group(host, config->resources[i].group, now), "resources",
+			  look_at_resource(host, (uint16_t)i, now)));
+}
+
+/* ---- OcfExchange: what OCF agents keep in the cluster (G71). Another process reads, merges and
+ * writes it ---- */
 
 struct exchange {
 	struct exchange *next;

@@ -42,6 +42,22 @@ struct pair_live *pair_live(struct api *api, uint32_t id)
 	return renew(api, free);
 }
 
+struct site_heard *site_heard(struct api *api, uint32_t id)
+{
+	struct site_heard *free = &api->sites_heard[0];
+
+	for (size_t i = 0; i < SITES_MAX; i++) {
+		struct site_heard *h = &api->sites_heard[i];
+
+		if (h->id == id)
+			return h;
+		if (site_by_id(api->host->config, h->id) < 0)
+			free = h;
+	}
+	*free = (struct site_heard){.id = id};
+	return free;
+}
+
 const struct site_heard *pair_site(struct api *api, const struct pair_config *pair)
 {
 	int site = config_find(api->host->config, CONFIG_SITE, pair->site);

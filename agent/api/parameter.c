@@ -80,3 +80,21 @@ bool ctl_get_place(const struct config *config, struct ctl_call *call, const jso
 	*ret = (uint8_t)n;
 	return n >= 0;
 }
+
+void command_reply_alone(struct ctl_call *call, const struct command *command)
+{
+	const char *word = answer_code_to_string((enum answer_code)command->code);
+
+	if (command->code != ANSWER_ACCEPTED && command->code != ANSWER_NOTHING_TO_DO)
+		ctl_refuse(call, word,
+			   "the cluster has answered \"%s\". holdfast-manager, which would explain "
+			   "that, does not answer",
+			   word);
+	else if (command->wait)
+		ctl_refuse(
+			call, answer_code_to_string(ANSWER_TIMEOUT),
+			"the command was accepted, but holdfast-manager, which would tell how it "
+			"ends, does not answer");
+	else
+		ctl_reply_checked(call, json_pack("{s:s}", "answer", word));
+}

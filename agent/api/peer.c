@@ -9,7 +9,6 @@
 
 #include "util/clock.h"
 #include "util/hex.h"
-#include "util/parse.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -157,28 +156,6 @@ void ctl_peer_talk(struct ctl_call *call, json_t *parameters, void *userdata)
 
 /* ---- PeerPair, PeerHello ---- */
 
-/* Who asks, as the process has found by his key; -1: it is nobody, or he used another one. */
-static int caller(const struct api *api, struct ctl_call *call, const char *prefix)
-{
-	const char *origin = ctl_call_origin(call);
-	size_t n = strlen(prefix);
-	uint64_t id;
-	int i = -1;
-
-	if (origin && ctl_call_access(call) == CTL_ACCESS_NONE && strncmp(origin, prefix, n) == 0 &&
-	    parse_u64(origin + n, 1, UINT32_MAX, &id) >= 0)
-		i = site_by_id(api->host->config, (uint32_t)id);
-	if (i < 0)
-		ctl_reply_error(call, CTL_INTERFACE "PermissionDenied",
-				json_pack("{s:s}", "needs", "site"));
-	return i;
-}
-
-int site_caller(const struct api *api, struct ctl_call *call)
-{
-	return caller(api, call, "site-");
-}
-
 /* Whoever has the key gets a secret of his own, as often as he asks. The first one who uses it is
  * the other site from then on, and all others have nothing. */
 void ctl_peer_pair(struct ctl_call *call, json_t *, void *userdata)
@@ -187,7 +164,7 @@ void ctl_peer_pair(struct ctl_call *call, json_t *, void *userdata)
 	const struct config *config = api->host->config;
 	uint8_t seed[SITE_SECRET_BYTES], secret[SITE_SECRET_BYTES], tag[SITE_TAG_BYTES];
 	char text[2 * SITE_SECRET_BYTES + 1];
-	int i = caller(api, call, "first-");
+	int i = site_caller(api, call, "first-");
 	json_t *reply;
 
 	if (i < 0)
@@ -249,7 +226,7 @@ void ctl_peer_hello(struct ctl_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
 	const struct config *config = api->host->config;
-	int i = caller(api, call, "site-");
+	int i = site_caller(api, call, "site-");
 	const struct site_config *site = &config->sites[i < 0 ? 0 : i];
 	uint32_t id = site->id;
 	struct site_heard *heard;
@@ -270,7 +247,7 @@ void ctl_peer_hello(struct ctl_call *call, json_t *parameters, void *userdata)
 	if (changes)
 		heard->change_at = ha_time_add(now, CHANGE_US); /* it cannot keep us busy */
 	active_heard(api, site, parameters);
-	i = caller(api, call, "site-"); /* another configuration may have begun by that */
+	i = site_caller(api, call, "site-"); /* another configuration may have begun by that */
 	if (i >= 0)
 		ctl_reply_checked(call, greet(api, &api->host->config->sites[i]));
 	if (changes)

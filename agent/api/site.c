@@ -6,6 +6,7 @@
 
 #include "util/clock.h"
 #include "util/hex.h"
+#include "util/parse.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -20,20 +21,20 @@ static const char *text_of(const json_t *parameters, const char *name)
 	return json_string_value(json_object_get(parameters, name));
 }
 
-struct site_heard *site_heard(struct api *api, uint32_t id)
+int site_caller(const struct api *api, struct ctl_call *call, const char *prefix)
 {
-	struct site_heard *free = &api->sites_heard[0];
+	const char *origin = ctl_call_origin(call);
+	size_t n = strlen(prefix);
+	uint64_t id;
+	int i = -1;
 
-	for (size_t i = 0; i < SITES_MAX; i++) {
-		struct site_heard *h = &api->sites_heard[i];
-
-		if (h->id == id)
-			return h;
-		if (site_by_id(api->host->config, h->id) < 0)
-			free = h;
-	}
-	*free = (struct site_heard){.id = id};
-	return free;
+	if (origin && ctl_call_access(call) == CTL_ACCESS_NONE && strncmp(origin, prefix, n) == 0 &&
+	    parse_u64(origin + n, 1, UINT32_MAX, &id) >= 0)
+		i = site_by_id(api->host->config, (uint32_t)id);
+	if (i < 0)
+		ctl_reply_error(call, CTL_INTERFACE "PermissionDenied",
+				json_pack("{s:s}", "needs", "site"));
+	return i;
 }
 
 /* Has the manager go on with a call, by other parameters, which are taken over. */

@@ -27,11 +27,7 @@
 #define CONFIG_APPLIED	    "config.applied"
 #define CONFIG_MANAGED_FILE "config.managed"
 
-enum files_lane {
-	FILES_DISK,
-	FILES_NETWORK,
-	FILES_LANES_
-}; /* of each one job at a time */
+enum files_lane { FILES_DISK, FILES_NETWORK, FILES_LANES_ }; /* of each one job at a time */
 
 #define FILES_ARGS_MAX 6
 

@@ -62,13 +62,19 @@ def manager_troubled(tag):
     return f'{len(failovers)} scenarios; managers: {dict(trouble.done)}'
 
 
+def programs_of_its_own(c):
+    """A folder of programs in which the manager can be replaced."""
+    programs = f'{c.dir}/programs'
+    os.mkdir(programs)
+    for name in os.listdir(BIN):
+        (shutil.copy if name in ('holdfastd', 'holdfast-manager') else os.symlink)(os.path.realpath(f'{BIN}/{name}'), f'{programs}/{name}')
+    return programs
+
+
 def manager_upgraded(tag):
     """The file of the manager is replaced by one that cannot work with this agent, which keeps to its own. Without any, commands still take effect."""
     with Cluster(tag=tag).up(start=False) as c:
-        programs = f'{c.dir}/programs'
-        os.mkdir(programs)
-        for name in os.listdir(BIN):
-            (shutil.copy if name in ('holdfastd', 'holdfast-manager') else os.symlink)(os.path.realpath(f'{BIN}/{name}'), f'{programs}/{name}')
+        programs = programs_of_its_own(c)
         for n in c.names:
             c.start(n, programs)
         owner = c.wait_stable()

@@ -11,6 +11,7 @@ from groups import group
 from halves import Halves, WithDisk
 from lib import BIN, VIP, Cluster, needs, sh
 from power import Powered
+from managed import programs_of_its_own
 from scenarios import check
 
 AGENTS_RUN = '/run/resource-agents'  # made at boot, which a container has not had
@@ -162,6 +163,26 @@ def ocf_redis(_):
         c.cli('n3', 'group', 'start', 'app', '--wait')
         check(len(c.keys()) == 6, c.keys())
         return 'moved, cut off, both lost, stopped: every key is there, and the older copy waited'
+
+
+def ocf_without_managers(_):
+    """No manager can run on the two servers. One is promoted all the same, and the other one after it."""
+    with RedisCluster(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']) as c:
+        programs = c.programs['n1'] = c.programs['n2'] = programs_of_its_own(c)
+        shutil.copy('/bin/false', f'{programs}/holdfast-manager')
+        c.up(start=False)
+        for n in c.names:
+            c.start(n)
+        a = c.serving('n3')
+        b = 'n2' if a == 'n1' else 'n1'
+        check('holdfast-manager does not answer' in c.cli(b, 'status', check=False).stderr, 'there is a manager')
+        c.put('first', b)
+        c.until(f'{b} to stand by', lambda: b in c.status('n3')['resources'][0]['standby'] and not c.status('n3')['groups'][0]['obstacles'])
+        c.lose(a)
+        c.serving('n3', [b])
+        c.put('second')
+        check(c.keys() == ['first', 'second'], c.keys())
+        return 'promoted, and failed over'
 
 
 def ocf_two_nodes(_):
@@ -431,4 +452,4 @@ def ocf_pgsql(_):
         return 'nothing acknowledged was lost in a failover and a move; the older copy waited for a person'
 
 
-ALL = [ocf_redis, ocf_two_nodes, ocf_quorum_disk, ocf_failures, ocf_mariadb, ocf_pgsql]
+ALL = [ocf_redis, ocf_without_managers, ocf_two_nodes, ocf_quorum_disk, ocf_failures, ocf_mariadb, ocf_pgsql]

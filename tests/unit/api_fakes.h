@@ -210,7 +210,7 @@ uint64_t store_events_lost(const struct store *)
 
 void look(struct question *question)
 {
-	board_write(&api);
+	board_write(&api, false);
 	facts_collect(question);
 }
 

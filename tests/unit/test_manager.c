@@ -373,7 +373,7 @@ static void write_turn(unsigned int turn)
 	api.late_us_max = turn;
 	for (warnings.n = 0; warnings.n < WARNINGS_MAX;)
 		warnings.text[warnings.n++] = number;
-	board_write(&api);
+	board_write(&api, false);
 	warnings.n = 0;
 }
 

@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "report/rows.h"
+
+json_t *status_nodes(const struct config *config, node_mask nodes)
+{
+	json_t *names = json_array();
+	unsigned int n;
+
+	node_mask_for_each (n, nodes)
+		if (n < config->n_nodes)
+			(void)json_array_append_new(names, json_string(config->nodes[n].name));
+	return names;
+}
+
+json_t *status_candidates(const struct config *config, uint16_t group)
+{
+	json_t *names = json_array();
+
+	for (uint8_t k = 0; k < config->groups[group].n_nodes; k++)
+		(void)json_array_append_new(
+			names, json_string(config->nodes[config->groups[group].nodes[k]].name));
+	return names;
+}
+
+static void add_obstacle(json_t *obstacles, const char *server, const char *what)
+{
+	(void)json_array_append_new(obstacles,
+				    json_pack("{s:s, s:s}", "server", server, "what", what));
+}
+
+json_t *status_obstacles(const struct config *config, uint16_t group,
+			 const struct core_group_info *info)
+{
+	json_t *obstacles = json_array();
+
+	for (uint8_t k = 0; k < config->groups[group].n_nodes; k++) {
+		uint8_t n = config->groups[group].nodes[k];
+		enum group_obstacle obstacle = (enum group_obstacle)info->obstacle[n];
+		const char *name = config->nodes[n].name;
+
+		if (obstacle != OBSTACLE_NONE)
+			add_obstacle(obstacles, name, group_obstacle_to_string(obstacle));
+		if (node_mask_has(info->shut_out, n))
+			add_obstacle(obstacles, name, "gate");
+	}
+	return obstacles;
+}
+
+bool monitor_keeps_away(const struct monitor_config *monitor)
+{
+	return monitor->critical || monitor->gate == GATE_REQUIRED;
+}
+
+node_mask nodes_known(const struct config *config, const struct core *core, uint8_t self,
+		      ha_time now)
+{
+	node_mask known = node_bit(self);
+	struct core_self_info own;
+	struct core_peer_info peer;
+
+	core_self_info(core, now, &own);
+	for (uint8_t n = 0; n < config->n_nodes; n++) {
+		core_peer_info(core, n, now, &peer);
+		if (node_mask_has(own.view.members, n) && peer.state != PEER_SILENT)
+			known |= node_bit(n);
+	}
+	return known;
+}
+
+/* How a state is called; and of the states on all nodes the highest rank is the resource's. */
+static const struct {
+	const char *word;
+	unsigned int rank;
+} resource_states[RESOURCE_STATE_COUNT_] = {
+	[RESOURCE_OFFLINE] = {"Offline", 1},
+	[RESOURCE_UNKNOWN] = {"Unknown", 2},
+	[RESOURCE_STOPPING] = {"Offline Pending", 3},
+	[RESOURCE_START_FAILED] = {"Online Failure", 4},
+	[RESOURCE_STOP_FAILED] = {"Offline Failure", 5},
+	[RESOURCE_STARTING] = {"Online Pending", 6},
+	[RESOURCE_ONLINE] = {"Online", 7},
+	[RESOURCE_STANDBY] = {"Offline", 1}, /* listed apart, in "standby" */
+};
+
+const char *resource_state_word(enum resource_state state)
+{
+	return resource_states[state].word;
+}
+
+struct resource_summary resource_summary(const struct config *config, const struct core *core,
+					 uint16_t resource, node_mask known)
+{
+	const struct group_config *group = &config->groups[config->resources[resource].group];
+	struct resource_summary all = {RESOURCE_OFFLINE, NODE_NONE, 0};
+
+	for (uint8_t k = 0; k < group->n_nodes; k++) {
+		uint8_t node = group->nodes[k];
+		enum resource_state state = core_resource_state(core, resource, node);
+
+		if (!node_mask_has(known, node))
+			continue;
+		if (state == RESOURCE_STANDBY)
+			all.standby |= node_bit(node);
+		if (resource_states[state].rank > resource_states[all.state].rank) {
+			all.state = state;
+			all.current = node;
+		}
+	}
+	return all;
+}
