@@ -166,7 +166,7 @@ static const char *outcome(const struct transaction *t, const struct party *part
 		return "removed";
 	if (t->started_again)
 		return "restarted";
-	return field_is(party->status, "config_hash", t->hash) ? "applied" : "behind";
+	return field_is(party->state, "hash", t->hash) ? "applied" : "behind";
 }
 
 static enum cli_exit report(struct cli *cli, const struct transaction *t, const char *said)

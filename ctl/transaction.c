@@ -100,13 +100,12 @@ static int connect_to(const struct transaction *t, struct party *party)
 static int refresh(struct party *party)
 {
 	json_t *reply = NULL;
-	int r = call(party, "GetStatus", json_pack("{s:[]}", "lists"), CALL_TIMEOUT_US, &reply);
+	int r = call(party, "ConfigState", NULL, CALL_TIMEOUT_US, &reply);
 
 	if (r < 0)
 		return r;
-	json_decref(party->status);
-	party->status = json_incref(json_object_get(reply, "status"));
-	json_decref(reply);
+	json_decref(party->state);
+	party->state = reply;
 	return 0;
 }
 
@@ -401,27 +400,18 @@ bool transaction_is_needless(const struct transaction *t)
 	for (size_t i = 0; i < t->n; i++) {
 		const struct party *party = &t->of[i];
 
-		if (party->client && !field_is(party->status, "config_hash", t->hash))
+		if (party->client && !field_is(party->state, "hash", t->hash))
 			return false;
 	}
 	return true;
 }
 
-/* By its own word, asked for now: the cluster service does not run there. */
-static bool has_stopped(struct party *party)
-{
-	_cleanup_json_ json_t *reply = NULL;
-	int r = call(party, "GetStatus", json_pack("{s:[s]}", "lists", "servers"), CALL_TIMEOUT_US,
-		     &reply);
-	const json_t *status = r < 0 ? NULL : json_object_get(reply, "status");
-
-	return field_is(field_find(status, "servers", party->name), "mode", "stopped");
-}
-
+/* By their own word, asked for now: the cluster service runs on none of them. */
 static bool all_stopped(struct transaction *t)
 {
 	for (size_t i = 0; i < t->n; i++)
-		if (t->of[i].client && !has_stopped(&t->of[i]))
+		if (t->of[i].client &&
+		    (refresh(&t->of[i]) < 0 || !field_bool(t->of[i].state, "stopped")))
 			return false;
 	return true;
 }
@@ -539,7 +529,7 @@ static void look(const struct transaction *t, struct party *party)
 	r = t->started_again ? -ENOTCONN : refresh(party);
 	if (r < 0 && connect_to(t, party) >= 0) /* its next process may be the one that has it */
 		r = refresh(party);
-	party->applied = r >= 0 && field_is(party->status, "config_hash", t->hash);
+	party->applied = r >= 0 && field_is(party->state, "hash", t->hash);
 }
 
 /* Until all that have to work by it. */
@@ -563,7 +553,7 @@ static int wait_for_all(struct transaction *t)
 	} while (ha_time_before(clock_boot(), end));
 	return fail(t, -ETIMEDOUT, "NotApplied",
 		    "node %s does not use the new configuration yet: %s%s", missing->name,
-		    missing->error, field_string(missing->status, "config_problem"));
+		    missing->error, field_string(missing->state, "problem"));
 }
 
 /* The groups that stop for it run again by themselves, however this ends (rule C7). */
@@ -588,7 +578,7 @@ static json_int_t next_generation(const struct transaction *t)
 	for (size_t i = 0; i < t->n; i++) {
 		const struct party *party = &t->of[i];
 		json_int_t applied = field_integer(party->prepared, "generation");
-		json_int_t agreed = field_integer(party->status, "config_generation");
+		json_int_t agreed = field_integer(party->state, "generation");
 
 		generation = applied > generation ? applied : generation;
 		generation = agreed > generation ? agreed : generation;
@@ -645,7 +635,7 @@ void transaction_done(struct transaction *t)
 		with_each(t, forget);
 	for (size_t i = 0; i < t->n; i++) {
 		(void)ctl_client_free(t->of[i].client);
-		json_decref(t->of[i].status);
+		json_decref(t->of[i].state);
 		json_decref(t->of[i].prepared);
 	}
 	for (size_t i = 0; i < sizeof all / sizeof *all; i++)

@@ -23,7 +23,7 @@ struct party {
 	bool in_cluster;	   /* by its word: it takes part, so it must be reached */
 	struct ctl_client *client; /* NULL: it cannot be reached, and `error` says why */
 	bool reserved;		   /* for the configuration that comes by this connection */
-	json_t *status;		   /* its own, without lists */
+	json_t *state;		   /* the reply of ConfigState */
 	bool applied;		   /* it works by the new configuration */
 	json_t *prepared;	   /* the reply of ConfigPrepare */
 	int result;		   /* of the call that has failed */

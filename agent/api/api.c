@@ -144,6 +144,7 @@ static const struct ctl_method methods[] = {
 	{METHOD("AccountList"), CTL_ACCESS_VIEW, ask_short},
 	{METHOD("OcfLook"), CTL_ACCESS_ADMIN, ctl_ocf_look},
 	{METHOD("OcfExchange"), CTL_ACCESS_ADMIN, ctl_ocf_exchange},
+	{METHOD("ConfigState"), CTL_ACCESS_VIEW, ctl_config_state},
 	{METHOD("ConfigPut"), CTL_ACCESS_ADMIN, ctl_config_put},
 	{METHOD("ConfigPrepare"), CTL_ACCESS_ADMIN, ctl_config_prepare},
 	{METHOD("ConfigReserve"), CTL_ACCESS_ADMIN, ctl_config_reserve},

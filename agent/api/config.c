@@ -321,6 +321,24 @@ void ctl_config_prepare(struct ctl_call *call, json_t *parameters, void *userdat
 	api->host->turn(api->host);
 }
 
+/* Not left to the manager: one that is broken on some node would keep all from a change. */
+void ctl_config_state(struct ctl_call *call, json_t *, void *userdata)
+{
+	const struct api *api = userdata;
+	const struct host *host = api->host;
+	struct core_cluster_info cluster;
+	struct core_peer_info self;
+	char hash[17];
+
+	core_cluster_info(host->core, clock_boot(), &cluster);
+	core_peer_info(host->core, host->self, clock_boot(), &self);
+	(void)snprintf(hash, sizeof hash, "%016" PRIx64, host->config->hash);
+	ctl_reply_checked(call, json_pack("{s:s, s:I, s:o, s:b}", "hash", hash, "generation",
+					  (json_int_t)cluster.intent.config_generation, "problem",
+					  status_text(api->apply->problem), "stopped",
+					  self.phase == NODE_MODE_STOPPED));
+}
+
 void ctl_config_forget(struct ctl_call *call, json_t *, void *userdata)
 {
 	struct api *api = userdata;

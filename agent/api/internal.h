@@ -13,6 +13,7 @@
 
 ctl_handler ctl_command, ctl_ratio_set, ctl_volume_step;
 ctl_handler ctl_fence_history, ctl_fence_order, ctl_ocf_look, ctl_ocf_exchange;
+ctl_handler ctl_config_state;
 ctl_handler ctl_config_put, ctl_config_prepare, ctl_config_reserve, ctl_config_forget;
 ctl_handler ctl_config_commit, ctl_config_install, ctl_config_get;
 ctl_handler ctl_site_start, ctl_site_complete, ctl_site_status, ctl_site_order, ctl_site_failover;
@@ -28,7 +29,8 @@ void manager_dispatch(struct manager *manager, ha_time now);
  * asked. `parameters` are taken over; NULL: none. */
 void manager_ask(struct manager *manager, struct ctl_call *call, const struct asking *asking,
 		 json_t *parameters);
-/* An order of this agent about the volume or site `id`: a name of the table in manage/question.c. */
+/* An order of this agent about the volume or site `id`: a name of the table in
+ * manage/question.c. */
 void manager_order(struct manager *manager, const char *order, uint32_t id, json_t *parameters);
 /* An order that changes the configuration is in hand. */
 bool manager_is_changing(const struct manager *manager);
@@ -75,8 +77,8 @@ void trials_progress(struct api *api, ha_time now);
 void site_answered(struct api *api, const json_t *parameters);
 void sites_progress(struct api *api, ha_time now);
 bool sites_gone(struct api *api, const struct ctl_call *call);
-/* The site that asks, as holdfast-site has found by its key. `prefix`: "site-" if it has to be paired,
- * "first-" if it is about to be. -1: it is no such site, and the call has been answered. */
+/* The site that asks, as holdfast-site has found by its key. `prefix`: "site-" if it has to be
+ * paired, "first-" if it is about to be. -1: it is no such site, and the call has been answered. */
 int site_caller(const struct api *api, struct ctl_call *call, const char *prefix);
 
 /* Adds what this cluster is to what it says of itself; takes in what the other one says. */
