@@ -30,7 +30,7 @@ enum agent_priority {
 
 /*
  * Whatever steps the core may bring another configuration into force: `turn`, and all that ends
- * with it, as order_enter(), command_enter() and active_heard() do. So that comes last; or
+ * with it, as command_enter() and active_heard() do. So that comes last; or
  * host->config is read anew after it, and what was found in the former one is looked for again, by
  * name or id: it may have gone. Nobody keeps a pointer into a configuration for later, but copies.
  */

@@ -17,8 +17,8 @@ struct resume;
 
 #define RESUME_FILE "memory" /* in the run directory */
 
-/* Maps the file, and makes it if there is none. Where that fails there is a warning, and the core is
- * in memory that ends with this agent. NULL: not even that can be had. */
+/* Maps the file, and makes it if there is none. Where that fails there is a warning, and the core
+ * is in memory that ends with this agent. NULL: not even that can be had. */
 struct resume *resume_open(const char *run_directory);
 /* The file or memory, from which the manager copies the core. It stays ours. */
 int resume_fd(const struct resume *resume);

@@ -25,7 +25,7 @@ enum manager_memory {
 
 /* Questions wait for their turn in a lane, so that those of one kind hold up no others. */
 enum lane {
-	LANE_ADMIN,  /* short answers for administrators: OCF agents and `config apply` need them */
+	LANE_ADMIN,  /* short answers for administrators: `config apply` needs them */
 	LANE_SHORT,  /* the same for others */
 	LANE_LONG,   /* events, stories, settings */
 	LANE_ORDER,  /* until an order knows what it has to do */

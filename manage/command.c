@@ -125,8 +125,8 @@ static void check_permit(const struct question *q, const struct command *c, cons
 		core_peer_info(q->core, n, q->now, &info);
 		if (n != c->target && !config->nodes[n].removed && info.permit)
 			refuse(answer_code_to_string(ANSWER_BUSY),
-			       "%s has to stay: node %s was stopped first and is not back. If it does "
-			       "not come back: holdfast may reboot %s --release",
+			       "%s has to stay: node %s was stopped first and is not back. If it "
+			       "does not come back: holdfast may reboot %s --release",
 			       name, config->nodes[n].name, config->nodes[n].name);
 	}
 }
@@ -236,8 +236,8 @@ static void check_in_use(const struct question *q, uint16_t group)
 	for (uint8_t n = 0; n < q->config->n_nodes; n++)
 		if (q->facts->groups[group].obstacle[n] == OBSTACLE_IN_USE)
 			refuse(answer_code_to_string(ANSWER_OBSTACLE),
-			       "group %s cannot start on another node: its disk is in use on %s, but "
-			       "not by Holdfast. To free it there: %s",
+			       "group %s cannot start on another node: its disk is in use on %s, "
+			       "but not by Holdfast. To free it there: %s",
 			       q->config->groups[group].name, q->config->nodes[n].name,
 			       facts_obstacle(q, group, n) ?: "umount");
 }
@@ -290,8 +290,8 @@ static void check_node(const struct command *c, const char *name)
 	if (c->code == ANSWER_UNPROVEN)
 		refuse(answer_code_to_string(ANSWER_UNPROVEN),
 		       "%s was not stopped: its groups could not start on another node, since an "
-		       "unreachable node cannot be fenced. Find it with 'holdfast fence status'. To "
-		       "accept the outage, repeat the command with --force",
+		       "unreachable node cannot be fenced. Find it with 'holdfast fence status'. "
+		       "To accept the outage, repeat the command with --force",
 		       name);
 	if (c->code == ANSWER_TARGET_DOWN)
 		refuse_unreachable(c, name);

@@ -66,7 +66,7 @@ static void look_at(struct question *q, const struct job *job)
 	if (progress.state == JOB_RUNNING || !is_ours(q, job))
 		return;
 	if (progress.undo && !q->own)
-		return; /* no client has anything changed by asking: that is left to the next round */
+		return; /* asking changes nothing: that is left to the next round */
 	job_end(job->number, progress.why);
 	if (progress.undo)
 		order_carry_out(q, &order, progress.undo);

@@ -89,8 +89,8 @@ void job_end(uint64_t number, const char *why)
 
 /* ---- the client ---- */
 
-/* The client's connection does not block: it is also holdfastd's. Who reads slowly holds up no other
- * question. */
+/* The client's connection does not block: it is also holdfastd's. Who reads slowly holds up no
+ * other question. */
 static bool write_text(const char *text, size_t n)
 {
 	struct pollfd ready = {.fd = own.client, .events = POLLOUT};

@@ -168,8 +168,8 @@ json_t *pair_start(struct question *q)
 		       volume->name, volume->name);
 	if (config->n_sites == 0 || !config->site.address)
 		refuse("not-ready",
-		       "volume %s cannot be paired yet: this cluster is not paired with another one. "
-		       "To do that: holdfast site pair",
+		       "volume %s cannot be paired yet: this cluster is not paired with another "
+		       "one. To do that: holdfast site pair",
 		       volume->name);
 	(void)json_object_set_new(q->parameters, "uuid", json_string(order_new_uuid()));
 	order_carry_out(q, &order, offer);

@@ -113,8 +113,8 @@ json_t *status_fencing(const struct question *q);
 /* What the core tells, without an order that has nothing to do any more: one that has failed is
  * remembered for a while after its target was heard again or proven off. */
 void fence_look(const struct question *q, uint8_t target, struct core_fence_info *ret);
-/* Over all members that check the target: ERROR if none of them could fence it; UNKNOWN if there are
- * devices that nobody checks. */
+/* Over all members that check the target: ERROR if none of them could fence it; UNKNOWN if there
+ * are devices that nobody checks. */
 enum fence_check fence_check_now(const struct question *q, uint8_t target,
 				 const struct core_fence_info *info);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * What several nodes do together about a volume, in an order: snapshots, and the end of a split
- * (docs/volumes.md, U13 and U14). Each step is asked of a node's agent by VolumeStep. Snapshots that
- * follow each other are made at once.
+ * (docs/volumes.md, U13 and U14). Each step is asked of a node's agent by VolumeStep. Snapshots
+ * that follow each other are made at once.
  */
 #include "manage/order.h"
 
@@ -133,8 +133,8 @@ static void carry_out(struct run *run, const struct steps *steps)
 		finish(run, &before);
 	}
 	finish(run, &before);
-	/* A snapshot that only some copies have, or that is not of one moment, is none: its name would
-	 * be taken, and somebody might rely on it. */
+	/* A snapshot that only some copies have, or that is not of one moment, is none: its name
+	 * would be taken, and somebody might rely on it. */
 	while (*run->why && !steps->part && run->made.n > 0) {
 		b = begin(run, &run->made.of[--run->made.n]);
 		finish(run, &b);

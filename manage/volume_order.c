@@ -225,8 +225,8 @@ static void check_unused(const struct config *config, const struct volume_config
 
 	if (resource && !config_group_is_own(&config->groups[resource->group]))
 		refuse("in-use",
-		       "volume %s is used by resource %s of group %s. Remove that from holdfast.conf "
-		       "first",
+		       "volume %s is used by resource %s of group %s. Remove that from "
+		       "holdfast.conf first",
 		       volume->name, resource->name, config->groups[resource->group].name);
 }
 
@@ -384,8 +384,8 @@ static void take_back(struct order *order, struct config *config)
 		volume->deleted_s = now_s();
 }
 
-/* What cannot be made is taken back (H2): by who was asked for it, in that life, and if it was never
- * used. */
+/* What cannot be made is taken back (H2): by who was asked for it, in that life, and if it was
+ * never used. */
 static struct progress look_at_new(const struct question *q, const struct job *job, uint8_t i)
 {
 	const struct verdict_facts *facts = q->facts;

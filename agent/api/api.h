@@ -107,7 +107,8 @@ void commands_answered(struct api *api, uint64_t token, uint8_t code, const stru
 void trials_answered(struct api *api, uint64_t token, uint8_t code);
 /* This node is stopped only as long as somebody is connected: the next agent takes part. */
 bool trials_stop_us(const struct api *api);
-/* At the end of each turn: what is next for sites, pairs and the manager; and when at the latest. */
+/* At the end of each turn: what is next for sites, pairs and the manager; and when at the
+ * latest. */
 void api_progress(struct api *api, ha_time now);
 ha_time api_deadline(const struct api *api);
 /* A client here is yet to hear that the new configuration was agreed on. */

@@ -114,7 +114,7 @@ static enum pair_state look(struct api *api, const struct pair_config *pair, uin
 	if (pair_split(live, report, own) != PAIR_SPLIT_NONE)
 		return PAIR_STATE_SPLIT;
 	if (pair->until_s && pair->accept_loss && !pair->source && !report->connected)
-		return PAIR_STATE_CUT; /* the coordinator need not wait for it: take_lost() of pair_told.c */
+		return PAIR_STATE_CUT; /* so that take_lost() need not wait for it */
 	if (pair->until_s || moves)
 		return PAIR_STATE_SWITCHING;
 	if (pair->paused || (live->heard && live->told.paused))
