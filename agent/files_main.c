@@ -61,8 +61,7 @@ static int put(const char *directory, const char *name, const char *text)
 
 /* ---- keep, forget ---- */
 
-/* One round that writes nothing, by a process of its own: it ends when there is no more to do. */
-static bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE])
+bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE])
 {
 	const struct etcd_round round = {.kind = ETCD_ROUND, .round = 1};
 	struct etcd_reply reply = {.result = -EPIPE, .text = "the process that asks it has failed"};

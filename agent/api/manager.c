@@ -54,7 +54,8 @@ struct asked {
 	/* of its process */
 	int line; /* -1: there is none */
 	sd_event_source *source;
-	pid_t pid;     /* 0: it has not said a word */
+	bool taken;    /* it has said a word, */
+	pid_t pid;     /* and so this is known */
 	bool acts;     /* it may have changed something, or replied: it cannot be asked again */
 	bool replying; /* the client may have got a part */
 	bool overdue;
@@ -84,7 +85,7 @@ static void hang_up(struct asked *a)
 	cleanup_closep(&a->line);
 	a->line = -1;
 	a->pid = 0;
-	a->overdue = false;
+	a->taken = a->overdue = false;
 	a->due = HA_TIME_NEVER;
 }
 
@@ -153,7 +154,7 @@ bool manager_gone(struct manager *m, const struct ctl_call *call)
 			continue;
 		a->call = NULL;
 		a->unwanted = !a->order;
-		if (a->unwanted && (a->line < 0 || a->pid)) {
+		if (a->unwanted && (a->line < 0 || a->taken)) {
 			forget(a);
 			m->again_at = HA_TIME_ZERO; /* it is the turn of another one */
 		}
@@ -230,6 +231,7 @@ static bool listen_to(struct asked *a)
 
 	while ((n = recv(a->line, &word, sizeof word, MSG_DONTWAIT)) == sizeof word) {
 		word.text[sizeof word.text - 1] = '\0';
+		a->taken = true;
 		a->pid = word.pid;
 		a->overdue = false;
 		if (a->unwanted)

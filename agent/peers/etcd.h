@@ -19,6 +19,8 @@ void etcd_link_reload(struct etcd_link *link);
 ha_time etcd_link_deadline(const struct etcd_link *link);
 void etcd_link_dispatch(struct etcd_link *link, ha_time now);
 
+/* In holdfast-work (agent/files_main.c), for it waits: one round that writes nothing. */
+bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE]);
 /* `settings` has `writer` and `secret`; the rest is filled in, and all is wiped afterwards. */
 _must_check_ int etcd_send_settings(int fd, const struct config *config,
 				    struct etcd_settings *settings);

@@ -440,6 +440,29 @@ TEST(silent_manager, begin, end)
 	assert_true(call.ended && !call.error && second.ended && !second.error);
 }
 
+TEST(silent_manager_and_no_patience, begin, end)
+{
+	ask(&call, LANE_ADMIN, 1);
+	assert_true(manager_gone(api.manager, &call));
+	turn_after(1);
+	assert_true(program.told_to_end);
+	manager_ends();
+	manager_starts();
+	assert_nothing_asked();
+}
+
+/* It would never fit into the socket, and be tried for ever. */
+TEST(parameters_that_grow, begin, end)
+{
+	json_t *lists = json_array();
+
+	for (size_t i = 0; i < CTL_MESSAGE_MAX / sizeof "0.1"; i++)
+		json_array_append_new(lists, json_real(0.1));
+	manager_ask(api.manager, &call, &(struct asking){0}, json_pack("{s:o}", "lists", lists));
+	assert_told(&call, "too long");
+	assert_nothing_asked();
+}
+
 /* ---- no manager ---- */
 
 /* What the core has answered is told all the same. */
