@@ -133,6 +133,9 @@ $(B)/test/bench_%: $(B)/obj/tests/bench/%.o $(B)/obj/tests/unit/test.o $(TEST_LI
 bench-many: $(PROGRAMS) ## 8, 16 and 32 nodes that start together: time, processor, packets, config apply (root): make bench-many [NODES=32]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/many $(NODES)
+bench-builds: $(PROGRAMS) ## this build beside another one: outage, processor, memory, status from 8 clients on 32 nodes (root): make bench-builds OTHER=../former/build/bin
+	$(needs) check
+	$(Q)BUILD=$(B) tests/bench/builds $(OTHER)
 bench-quorum: $(PROGRAMS) ## a quorum disk: heartbeats while it hangs, reads, writes and processor time with 2 and 32 nodes (root)
 	$(needs) check
 	$(Q)BUILD=$(B) unshare --mount tests/bench/quorum $(SECONDS)
