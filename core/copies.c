@@ -54,6 +54,7 @@ struct event *copies_say(const struct core *c, struct event *e)
 
 	if (!cfg->database)
 		return e;
+	/* the events of databases stand in the same order as those of volumes */
 	e->id += EVENT_DATABASE_ALONE - EVENT_VOLUME_COPY_LOST;
 	e->resource = cfg->resource;
 	e->group = c->cfg.resources[cfg->resource].group;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * What of each group is to run on this node, by the rows, the lease and what has failed here
- * (rules G1, G2, G6, G12). How it gets there is in group.c.
+ * (rules G1, G2, G6, G12). drive.c starts and stops resources to get there.
  */
 #include "core/internal.h"
 
