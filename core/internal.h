@@ -223,11 +223,11 @@ enum solo {
 /* This node's copy of a volume. */
 struct copy {
 	bool reported;	   /* `report` is the newest one */
-	bool told;	   /* the kernel was told `leave` */
+	bool told;	   /* the kernel was told `clearance` */
 	bool waits;	   /* its start waits for the other copies to connect */
 	bool ready;	   /* SOLO_ASKED, and the row says so, and is kept (rule U4a) */
 	uint8_t solo;	   /* enum solo */
-	node_mask fell;	   /* were connected since `leave`, and are not any more */
+	node_mask fell;	   /* were connected since `clearance`, and are not any more */
 	node_mask before;  /* what the row said when that began */
 	node_mask missing; /* copies that were said to be, while this node has the volume */
 	bool wait_said;	   /* that writes wait for long */
@@ -239,7 +239,7 @@ struct copy {
 	ha_time frozen_since;
 	ha_time asked; /* SOLO_ASKED: when */
 	struct copy_report report;
-	struct copy_leave leave;
+	struct copy_clearance clearance;
 };
 
 /* Whose final action it is; UINT16_MAX for what is not known. */

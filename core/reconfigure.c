@@ -138,7 +138,7 @@ static void carry_copies(const struct core *old, struct core *c, uint16_t was, u
 	struct copy *k = &c->copies[v];
 
 	if ((copies ^ before) & node_bit(c->self)) {
-		*k = (struct copy){.doubt = k->doubt, .leave.number = k->leave.number};
+		*k = (struct copy){.doubt = k->doubt, .clearance.number = k->clearance.number};
 		return;
 	}
 	k->report.connected &= copies;

@@ -42,7 +42,7 @@ static bool is_promoted(const struct core *c, unsigned int v)
 
 static bool is_cut_off(const struct copy *k)
 {
-	return k->told && !k->leave.link && k->report.leave == k->leave.number &&
+	return k->told && !k->clearance.link && k->report.clearance == k->clearance.number &&
 	       !k->report.connected;
 }
 
@@ -179,7 +179,7 @@ static bool is_linked(const struct core *c, unsigned int v, unsigned int node)
 	const struct copy *k = &c->copies[v];
 
 	return node_mask_has(k->report.connected, node) ||
-	       (k->told && node_mask_has(k->leave.link & ~k->fell, node) &&
+	       (k->told && node_mask_has(k->clearance.link & ~k->fell, node) &&
 		node_mask_has(own(c)->installed.members, node));
 }
 
@@ -220,9 +220,9 @@ static void tell_kernel(struct core *c, unsigned int v, bool written)
 {
 	struct copy *k = &c->copies[v];
 	node_mask with = c->peers[c->self].volumes[v].with;
-	const struct copy_leave leave = {
+	const struct copy_clearance clearance = {
 		.volume = (uint8_t)v,
-		.number = k->leave.number + 1,
+		.number = k->clearance.number + 1,
 		.change = k->report.change,
 		.go_on = written && is_promoted(c, v) && node_mask_has(with, c->self) &&
 			 with != config_of(c, v)->copies,
@@ -233,13 +233,14 @@ static void tell_kernel(struct core *c, unsigned int v, bool written)
 
 	k->fell = 0;
 	/* to go on is allowed for that very state; all else stands */
-	if (k->told && leave.go_on == k->leave.go_on && leave.leaves == k->leave.leaves &&
-	    leave.fresh == k->leave.fresh && leave.link == k->leave.link &&
-	    (!leave.go_on || leave.change == k->leave.change))
+	if (k->told && clearance.go_on == k->clearance.go_on &&
+	    clearance.leaves == k->clearance.leaves && clearance.fresh == k->clearance.fresh &&
+	    clearance.link == k->clearance.link &&
+	    (!clearance.go_on || clearance.change == k->clearance.change))
 		return;
 	k->told = true;
-	k->leave = leave;
-	core_act(c, CORE_ACTION_VOLUME)->volume = leave;
+	k->clearance = clearance;
+	core_act(c, CORE_ACTION_VOLUME)->volume = clearance;
 }
 
 static const char *why_it_waits(const struct core *c, unsigned int v)
@@ -295,7 +296,7 @@ static ha_time wait_until(const struct core *c, unsigned int v)
 	return ha_time_add(g->goal_since, 2 * c->cfg.timeout_us);
 }
 
-/* So long a start waits for leave to promote alone; then it is tried, and says why it fails. */
+/* So long a start waits for clearance to promote alone; then it is tried, and says why it fails. */
 static ha_time ask_until(const struct core *c, unsigned int v)
 {
 	return ha_time_add(c->copies[v].asked,
@@ -375,7 +376,7 @@ void volume_heard(struct core *c, const struct core_event *event)
 	k->fell |= k->reported ? k->report.connected & ~report->connected : 0;
 	k->report = *report;
 	k->reported = true;
-	k->told = k->told && report->leave; /* 0: that process began after the last one */
+	k->told = k->told && report->clearance; /* 0: that process began after the last one */
 	todo(c, TODO_GROUPS);
 }
 

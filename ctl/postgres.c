@@ -40,7 +40,7 @@ static bool addresses_from_json(const json_t *list, char ret[LINKS_MAX][INET6_AD
 	return json_array_size(list) > 0;
 }
 
-json_t *postgres_leave_to_json(const struct postgres_leave *l)
+json_t *postgres_clearance_to_json(const struct postgres_clearance *l)
 {
 	return json_pack("{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I}", "other",
 			 l->other, "theirs", addresses_to_json(l->theirs), "ours",
@@ -50,12 +50,12 @@ json_t *postgres_leave_to_json(const struct postgres_leave *l)
 			 l->go_on, "change", (json_int_t)l->change);
 }
 
-int postgres_leave_from_json(const json_t *json, struct postgres_leave *ret)
+int postgres_clearance_from_json(const json_t *json, struct postgres_clearance *ret)
 {
 	json_int_t timeout_ms, chosen, change;
 	int there, follow, old, doubt, go_on;
 	const char *other, *secret;
-	struct postgres_leave l = {0};
+	struct postgres_clearance l = {0};
 	json_t *theirs, *ours;
 
 	if (json_unpack((json_t *)(uintptr_t)json,

@@ -66,13 +66,13 @@ enum asked_result {
  */
 struct copy_report {
 	uint8_t volume;
-	uint8_t copy;	 /* enum copy_state */
-	uint8_t percent; /* done of a resync */
-	bool frozen;	 /* writes wait */
-	bool ahead;	 /* by its numbers it was written without another copy (rule U8) */
-	bool serves;	 /* of one that is paired: programs of this site may use it (rule Y5) */
-	uint32_t change; /* a new number with each report, unless only `leave` has changed */
-	uint32_t leave;	 /* newest copy_leave that has been carried out; 0: none */
+	uint8_t copy;	    /* enum copy_state */
+	uint8_t percent;    /* done of a resync */
+	bool frozen;	    /* writes wait */
+	bool ahead;	    /* by its numbers it was written without another copy (rule U8) */
+	bool serves;	    /* of one that is paired: programs of this site may use it (rule Y5) */
+	uint32_t change;    /* a new number with each report, unless only `clearance` has changed */
+	uint32_t clearance; /* newest copy_clearance that has been carried out; 0: none */
 	node_mask connected;
 	node_mask in_sync;  /* those of `connected` that have everything that this copy has */
 	node_mask promoted; /* where it is promoted: here, and as far as DRBD hears of others */
@@ -80,11 +80,11 @@ struct copy_report {
 };
 
 /*
- * What DRBD may do with a volume, until the next leave about it (rules U4, U8, U16). The first
- * leave comes after the first report: until then DRBD connects to nobody. Each is carried out even
- * if nothing is to be done for it, and reported, unless a newer one has come.
+ * What DRBD may do with a volume, until the next clearance about it (rules U4, U8, U16). The first
+ * clearance comes after the first report: until then DRBD connects to nobody. Each is carried out
+ * even if nothing is to be done for it, and reported, unless a newer one has come.
  */
-struct copy_leave {
+struct copy_clearance {
 	uint8_t volume;
 	/* writes need not wait for others; void if there is a newer report than `change` */
 	bool go_on;
@@ -310,7 +310,7 @@ struct core_action {
 			struct disk_beat beat;
 			uint64_t timeout_us; /* of the disk at present */
 		} disk;
-		struct copy_leave volume;
+		struct copy_clearance volume;
 		/* `record` is written if `write`, if what stands there has its revision. */
 		struct {
 			uint32_t round;

@@ -25,7 +25,7 @@
 #define POSTGRES_SECRET_SIZE  33
 
 /* From the agent: when it has connected, and after each change. */
-struct postgres_leave {
+struct postgres_clearance {
 	char other[NAME_SIZE]; /* the node that has the other copy */
 	/* Its addresses, the best one first, and those of this node; "": there are fewer. */
 	char theirs[LINKS_MAX][INET6_ADDRSTRLEN], ours[LINKS_MAX][INET6_ADDRSTRLEN];
@@ -42,7 +42,7 @@ struct postgres_leave {
 	uint32_t change;
 };
 
-/* From the keeper: after the first leave, and after each change. */
+/* From the keeper: after the first clearance, and after each change. */
 struct postgres_report {
 	char other[NAME_SIZE]; /* whom `in_sync` is about */
 	uint8_t copy;	       /* enum copy_state */
@@ -57,8 +57,8 @@ struct postgres_report {
 };
 
 /* ctl/postgres.c. New objects, NULL without memory. -EINVAL: it is no such message. */
-json_t *postgres_leave_to_json(const struct postgres_leave *leave);
-int postgres_leave_from_json(const json_t *json, struct postgres_leave *ret);
+json_t *postgres_clearance_to_json(const struct postgres_clearance *clearance);
+int postgres_clearance_from_json(const json_t *json, struct postgres_clearance *ret);
 json_t *postgres_report_to_json(const struct postgres_report *report);
 int postgres_report_from_json(const json_t *json, struct postgres_report *ret);
 

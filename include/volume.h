@@ -50,7 +50,7 @@
 enum volume_message {
 	/* to the program */
 	VOLUME_MESSAGE_SETTINGS,
-	VOLUME_MESSAGE_LEAVE,
+	VOLUME_MESSAGE_CLEARANCE,
 	VOLUME_MESSAGE_ORDER,
 	VOLUME_MESSAGE_PAIR,
 	/* to the agent */
@@ -149,10 +149,10 @@ struct volume_pair_report {
 	char problem[VOLUME_PROBLEM_SIZE];
 };
 
-/* CORE_ACTION_VOLUME (struct copy_leave): what DRBD may do, until the next leave. Before the first
- * leave DRBD connects to nobody. Each is carried out even if nothing is to be done for it, and
- * reported, unless a newer one has come. */
-struct volume_leave {
+/* CORE_ACTION_VOLUME (struct copy_clearance): what DRBD may do, until the next clearance. Before
+ * the first clearance DRBD connects to nobody. Each is carried out even if nothing is to be done
+ * for it, and reported, unless a newer one has come. */
+struct volume_clearance {
 	uint8_t kind;
 	uint32_t id;
 	uint32_t number;
@@ -174,12 +174,12 @@ struct volume_report {
 	uint8_t copy; /* enum copy_state: this one, by its own metadata. UNKNOWN: nothing but
 		       * `problem` counts, and the core hears nothing */
 	uint32_t id;
-	uint32_t change; /* a new number with each report, unless only `leave` has changed */
-	uint32_t leave;	 /* number of the newest leave that has been carried out; 0: none */
-	bool promoted;	 /* here */
-	bool there;	 /* the other copy is promoted, as far as it is heard */
-	bool frozen;	 /* writes wait */
-	bool ahead;	 /* by its numbers it was written without the other copy (rule U8) */
+	uint32_t change;    /* a new number with each report, unless only `clearance` has changed */
+	uint32_t clearance; /* number of the newest clearance that has been carried out; 0: none */
+	bool promoted;	    /* here */
+	bool there;	    /* the other copy is promoted, as far as it is heard */
+	bool frozen;	    /* writes wait */
+	bool ahead;	    /* by its numbers it was written without the other copy (rule U8) */
 	bool connected;
 	bool in_sync;	       /* connected, and the other copy has everything */
 	uint8_t percent;       /* done of a resync, to here or from here; else 100 */
@@ -204,7 +204,7 @@ enum volume_order_kind {
 	 * snapshot `name` is made first; KEEP at the other one. */
 	VOLUME_DISCARD,
 	VOLUME_KEEP,
-	/* Writes wait here, and no leave will come, since this node has lost the group or its
+	/* Writes wait here, and no clearance will come, since this node has lost the group or its
 	 * lease. Nothing that uses the volume can be stopped before this (rule U7). */
 	VOLUME_LET_GO,
 	/* Whether the copy here has room for as many bytes as `name` says. Nothing is changed. */

@@ -28,7 +28,7 @@ struct data_note {
 	enum data_state state;
 	uint32_t id;		/* of the database */
 	uint32_t other;		/* the node that had the other copy, as a checksum */
-	uint32_t chosen;	/* it was copied after that command (postgres_leave.chosen) */
+	uint32_t chosen;	/* it was copied after that command (postgres_clearance.chosen) */
 	uint64_t inode, born_s; /* of its control file: what is restored in its place has others */
 };
 

@@ -21,7 +21,7 @@
 static struct {
 	enum job_kind kind;
 	const struct place *place;
-	const struct postgres_leave *leave;
+	const struct postgres_clearance *clearance;
 	const struct seen *seen;
 	struct job_result *result;
 	bool starved;
@@ -109,7 +109,7 @@ static int promote(PGconn *conn)
 static int make_role(PGconn *conn)
 {
 	const char *verifier =
-		PQencryptPasswordConn(conn, task.leave->secret, SERVER_ROLE, "scram-sha-256");
+		PQencryptPasswordConn(conn, task.clearance->secret, SERVER_ROLE, "scram-sha-256");
 	_cleanup_free_ char *text = NULL;
 
 	if (!verifier ||
@@ -140,7 +140,7 @@ static int prove(PGconn *conn)
 	const PGresult *result = sql(conn, "SHOW synchronous_standby_names");
 	char names[NAME_SIZE + 32];
 
-	server_standby_names(task.leave->other, names);
+	server_standby_names(task.clearance->other, names);
 	if (!result || strcmp(PQgetvalue(result, 0, 0), names) != 0)
 		return fail("", "synchronous_standby_names is not as Holdfast has set it");
 	for (int i = 0; i < 2; i++)
@@ -223,7 +223,7 @@ static int pass_half_record(PGconn *conn, const struct comparison *c)
 	if (!task.starved || !c->seen.at_end || c->seen.own > c->their_birth ||
 	    (sql(conn, "SELECT pg_switch_wal()") && sql(conn, "SELECT pg_current_xact_id()")))
 		return EXIT_SUCCESS;
-	return fail(PQerrorMessage(conn), "no new segment of the log on %s", task.leave->other);
+	return fail(PQerrorMessage(conn), "no new segment of the log on %s", task.clearance->other);
 }
 
 static int compare_with(PGconn *conn)
@@ -234,13 +234,14 @@ static int compare_with(PGconn *conn)
 					   "current_setting('holdfast.copy') = 'whole' "
 					   "FROM pg_control_system()");
 	bool related = result && number(result, 1) == data_identity(data);
-	struct comparison c = {
-		.state = related || data->note.state == DATA_COPYING ? data->note.state
-								     : DATA_FOREIGN,
-		.empty = data_is_empty(data),
-		.chosen_anew = task.leave->chosen && task.leave->chosen != data->note.chosen,
-		.timeline = data_timeline(data),
-		.seen = *task.seen};
+	struct comparison c = {.state = related || data->note.state == DATA_COPYING
+						? data->note.state
+						: DATA_FOREIGN,
+			       .empty = data_is_empty(data),
+			       .chosen_anew = task.clearance->chosen &&
+					      task.clearance->chosen != data->note.chosen,
+			       .timeline = data_timeline(data),
+			       .seen = *task.seen};
 
 	if (result && *PQgetvalue(result, 0, 0) == 't') {
 		if (*PQgetvalue(result, 0, 3) == 't' &&
@@ -249,7 +250,8 @@ static int compare_with(PGconn *conn)
 		return EXIT_SUCCESS;
 	}
 	if (!result || !ask_primary(conn, &c))
-		return fail(PQerrorMessage(conn), "cannot ask the server on %s", task.leave->other);
+		return fail(PQerrorMessage(conn), "cannot ask the server on %s",
+			    task.clearance->other);
 	if (!related && c.state == DATA_FOREIGN && data_has_databases(data))
 		return fail("", "its data directory has other databases. Stop their server, and "
 				"move the directory away");
@@ -262,15 +264,16 @@ static int compare(void)
 {
 	int status = EXIT_FAILURE;
 
-	*task.result = (struct job_result){.chosen = task.leave->chosen};
-	for (size_t i = 0; i < LINKS_MAX && task.leave->theirs[i][0]; i++) {
-		PGconn *conn = connect_other(task.leave->theirs[i]);
+	*task.result = (struct job_result){.chosen = task.clearance->chosen};
+	for (size_t i = 0; i < LINKS_MAX && task.clearance->theirs[i][0]; i++) {
+		PGconn *conn = connect_other(task.clearance->theirs[i]);
 		bool connected = PQstatus(conn) == CONNECTION_OK;
 
-		memcpy(task.result->address, task.leave->theirs[i], sizeof task.result->address);
+		memcpy(task.result->address, task.clearance->theirs[i],
+		       sizeof task.result->address);
 		status = connected ? compare_with(conn)
 				   : fail(PQerrorMessage(conn), "no connection to %s port %u",
-					  task.leave->other, task.place->port);
+					  task.clearance->other, task.place->port);
 		PQfinish(conn);
 		if (connected)
 			break;
@@ -305,7 +308,7 @@ static int run_rewind(void)
 	PGconn *conn = connect_other(task.result->address);
 
 	if (!sql(conn, "CHECKPOINT"))
-		return fail(PQerrorMessage(conn), "no checkpoint on %s", task.leave->other);
+		return fail(PQerrorMessage(conn), "no checkpoint on %s", task.clearance->other);
 	PQfinish(conn);
 	server_address(task.place, task.result->address, source, sizeof source);
 	(void)snprintf(file, sizeof file, "%s/postgresql.conf", task.place->folder);
@@ -364,13 +367,13 @@ int job_init(struct job *job)
 }
 
 void job_start(struct job *job, enum job_kind kind, const struct place *place,
-	       const struct postgres_leave *leave, const struct seen *seen)
+	       const struct postgres_clearance *clearance, const struct seen *seen)
 {
 	char *argv[] = {(char *)POSTGRES_PROGRAM, NULL};
 
 	task.kind = job->kind = kind;
 	task.place = place;
-	task.leave = leave;
+	task.clearance = clearance;
 	task.seen = seen;
 	task.result = job->result;
 	task.starved = job->starved;

@@ -32,7 +32,7 @@ struct job_result {
 	enum job_verdict verdict;
 	char address[INET6_ADDRSTRLEN]; /* at which the other one has answered */
 	unsigned int version;		/* its major one */
-	uint32_t chosen;		/* of the leave that it was compared by */
+	uint32_t chosen;		/* of the clearance that it was compared by */
 	char why[POSTGRES_TEXT_SIZE];	/* it has failed */
 };
 
@@ -61,7 +61,7 @@ struct job {
 _must_check_ int job_init(struct job *job);
 /* The arguments are copied with the process. */
 void job_start(struct job *job, enum job_kind kind, const struct place *place,
-	       const struct postgres_leave *leave, const struct seen *seen);
+	       const struct postgres_clearance *clearance, const struct seen *seen);
 /* The kind of a job that has just ended, and whether it was `good`; else JOB_NONE. */
 enum job_kind job_serve(struct job *job, bool *ret_good);
 /* Ends it, and waits for that. */

@@ -52,9 +52,9 @@ struct keeper {
 
 	int listener, clients[CLIENTS_MAX];
 	int agent, orderer; /* among the clients; -1: none */
-	struct postgres_leave leave;
+	struct postgres_clearance clearance;
 	struct postgres_report report;
-	bool has_leave, reported, prepared;
+	bool has_clearance, reported, prepared;
 	enum order order;
 	bool alone, force, urgent; /* of the order */
 
@@ -137,7 +137,7 @@ static bool is_whole(const struct keeper *k)
 static void start_job(struct keeper *k, enum job_kind kind)
 {
 	if (!k->job.kind && retry_is_due(&k->jobs))
-		job_start(&k->job, kind, k->place, &k->leave, &k->prober.seen);
+		job_start(&k->job, kind, k->place, &k->clearance, &k->prober.seen);
 }
 
 /* A standby has its commits wait, too: whoever promotes it, it acknowledges nothing alone. */
@@ -147,11 +147,11 @@ static bool configure(struct keeper *k)
 							  k->primary.waits,
 						 .source = k->source[0] ? k->source : NULL};
 
-	if (!check_file(k, server_configure(&k->server, k->place, &k->leave, &settings),
+	if (!check_file(k, server_configure(&k->server, k->place, &k->clearance, &settings),
 			"to the run directory"))
 		return false;
 	if ((!k->prepared || server_hba_was_edited(&k->server)) && retry_is_due(&k->files))
-		k->prepared = check_file(k, server_prepare(&k->server, k->place, &k->leave),
+		k->prepared = check_file(k, server_prepare(&k->server, k->place, &k->clearance),
 					 "pg_hba.conf, start.conf or postgresql.auto.conf");
 	return true;
 }
@@ -233,7 +233,7 @@ static void look_at_server(struct keeper *k)
 		server_stop(&k->server, true);
 		return;
 	}
-	prober_serve(&k->prober, k->place, k->leave.other, hurry ? QUICK_US : CALM_US);
+	prober_serve(&k->prober, k->place, k->clearance.other, hurry ? QUICK_US : CALM_US);
 	if (k->prober.seen.asked.us && ha_time_since(now, k->changed) >= TELL_US)
 		k->starts = (struct retry){0};
 	if (k->prober.seen.asked.us && ha_time_since(now, k->prober.open) >= SILENT_US) {
@@ -253,8 +253,8 @@ static void stream_from(struct keeper *k, const char *address)
 /* Rule U25: only a copy that nobody counts on is overwritten. */
 static bool may_repair(const struct keeper *k)
 {
-	return k->leave.follow && k->leave.chosen == k->job.result->chosen &&
-	       (k->leave.old || !is_whole(k));
+	return k->clearance.follow && k->clearance.chosen == k->job.result->chosen &&
+	       (k->clearance.old || !is_whole(k));
 }
 
 static void on_compared(struct keeper *k)
@@ -262,8 +262,8 @@ static void on_compared(struct keeper *k)
 	enum job_verdict verdict = k->job.result->verdict;
 
 	k->same = verdict == VERDICT_SAME;
-	if (verdict == VERDICT_STREAM && k->leave.follow &&
-	    k->leave.chosen == k->job.result->chosen)
+	if (verdict == VERDICT_STREAM && k->clearance.follow &&
+	    k->clearance.chosen == k->job.result->chosen)
 		stream_from(k, k->job.result->address);
 	else if (verdict > VERDICT_STREAM && may_repair(k))
 		k->repair = verdict;
@@ -291,11 +291,11 @@ static void repair(struct keeper *k)
 		}
 		log_warning("the former data are kept in %s", kept);
 	}
-	k->data->note.chosen = k->leave.chosen;
+	k->data->note.chosen = k->clearance.chosen;
 	if (!check_file(k, data_mark(k->data, DATA_COPYING), "a note beside its data directory"))
 		return;
 	log_notice("%s from %s", verdict == VERDICT_REWIND ? "pg_rewind" : "a new copy",
-		   k->leave.other);
+		   k->clearance.other);
 	k->prepared = false;
 	start_job(k, verdict == VERDICT_REWIND ? JOB_REWIND : JOB_COPY);
 }
@@ -303,7 +303,7 @@ static void repair(struct keeper *k)
 static void on_repaired(struct keeper *k, enum job_kind kind)
 {
 	if (check_file(k, data_make_standby(k->data), "to its data directory") &&
-	    mark(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) && k->leave.follow)
+	    mark(k, kind == JOB_REWIND ? DATA_REWOUND : DATA_COPIED) && k->clearance.follow)
 		stream_from(k, k->job.result->address);
 	k->starts = (struct retry){0};
 }
@@ -321,7 +321,7 @@ static void watch_stream(struct keeper *k)
 		k->jobs = (struct retry){0};
 		k->job.starved = false;
 	}
-	if (!k->leave.follow)
+	if (!k->clearance.follow)
 		k->source[0] = '\0';
 	if (!k->source[0] || !seen->at_end || seen->theirs ||
 	    ha_time_since(seen->asked, k->streamed) < (k->jobs.since.us ? STREAM_US : CALM_US))
@@ -340,7 +340,7 @@ static void be_standby(struct keeper *k)
 		return;
 	}
 	if (k->job.kind == JOB_REWIND || k->job.kind == JOB_COPY) {
-		if (!k->leave.there)
+		if (!k->clearance.there)
 			job_cancel(&k->job); /* it would wait for a dead node */
 		return;
 	}
@@ -355,9 +355,10 @@ static void be_standby(struct keeper *k)
 	if (seen->asked.us && !is_whole(k)) /* it takes connections, so it is consistent */
 		(void)mark(k, DATA_WHOLE);
 	watch_stream(k);
-	k->same &= k->leave.doubt;
+	k->same &= k->clearance.doubt;
 	if (k->job.kind || k->source[0] || k->same || !retry_is_due(&k->jobs) ||
-	    !(k->leave.follow || k->leave.doubt) || (is_whole(k) && runs(k) && !seen->asked.us))
+	    !(k->clearance.follow || k->clearance.doubt) ||
+	    (is_whole(k) && runs(k) && !seen->asked.us))
 		return;
 	if (!runs(k))
 		data_look(k->data);
@@ -413,12 +414,13 @@ static void be_primary(struct keeper *k)
 	struct primary *p = &k->primary;
 	bool waited = p->waits;
 
-	primary_look(p, &(struct primary_facts){.asked = seen->asked,
-						.own = seen->own,
-						.theirs = seen->theirs,
-						.in_force = seen->waits && seen->durable,
-						.there = k->leave.there,
-						.timeout_us = k->leave.timeout_ms * USEC_PER_MSEC});
+	primary_look(
+		p, &(struct primary_facts){.asked = seen->asked,
+					   .own = seen->own,
+					   .theirs = seen->theirs,
+					   .in_force = seen->waits && seen->durable,
+					   .there = k->clearance.there,
+					   .timeout_us = k->clearance.timeout_ms * USEC_PER_MSEC});
 	if (k->job.kind == JOB_PROOF && (!p->waits || !seen->waits))
 		job_cancel(&k->job);
 	if (p->waits != waited)
@@ -483,7 +485,7 @@ static void turn(struct keeper *k)
 		on_job_ended(k, ended, good);
 	if (k->order == ORDER_DEMOTE || k->order == ORDER_STOP)
 		wind_down(k);
-	if (k->ends || !k->has_leave || (runs(k) && k->server.signal))
+	if (k->ends || !k->has_clearance || (runs(k) && k->server.signal))
 		return;
 	if (k->role == ROLE_PRIMARY)
 		be_primary(k);
@@ -544,10 +546,10 @@ static void report(struct keeper *k)
 								     : 0};
 	bool changed = r.promoted != last->promoted || r.in_sync != last->in_sync ||
 		       r.frozen != last->frozen || r.ahead != last->ahead ||
-		       strcmp(last->other, k->leave.other) != 0;
+		       strcmp(last->other, k->clearance.other) != 0;
 
 	r.change = last->change + changed;
-	memcpy(r.other, k->leave.other, sizeof r.other);
+	memcpy(r.other, k->clearance.other, sizeof r.other);
 	for (const char *at = problem_of(k), *start = at; *at; at++)
 		r.problem[at - start] = (char)(*at & 0x80 ? '?' : *at);
 	if (k->reported && !changed && r.copy == last->copy && r.percent == last->percent &&
@@ -561,40 +563,42 @@ static void report(struct keeper *k)
 /* ---- what it is told ---- */
 
 /* Rule U4: the note says that it may be ahead before it is. */
-static void take_leave(struct keeper *k, const struct postgres_leave *leave)
+static void take_clearance(struct keeper *k, const struct postgres_clearance *clearance)
 {
-	const struct postgres_leave last = k->leave;
-	bool secret = strcmp(last.secret, leave->secret) != 0;
-	bool other = strcmp(last.other, leave->other) != 0;
+	const struct postgres_clearance last = k->clearance;
+	bool secret = strcmp(last.secret, clearance->secret) != 0;
+	bool other = strcmp(last.other, clearance->other) != 0;
 
-	k->leave = *leave;
-	k->has_leave = true;
-	if (secret && check_file(k, server_keep_secret(k->place, leave), "to the run directory"))
+	k->clearance = *clearance;
+	k->has_clearance = true;
+	if (secret &&
+	    check_file(k, server_keep_secret(k->place, clearance), "to the run directory"))
 		k->has_role = false;
-	if (memcmp(last.theirs, leave->theirs, sizeof last.theirs) != 0 ||
-	    memcmp(last.ours, leave->ours, sizeof last.ours) != 0)
+	if (memcmp(last.theirs, clearance->theirs, sizeof last.theirs) != 0 ||
+	    memcmp(last.ours, clearance->ours, sizeof last.ours) != 0)
 		k->prepared = false;
-	if (other || (leave->chosen && leave->chosen != last.chosen))
+	if (other || (clearance->chosen && clearance->chosen != last.chosen))
 		k->source[0] = '\0';
 	if (other) {
-		data_meet(k->data, leave->other);
+		data_meet(k->data, clearance->other);
 		primary_forget(&k->primary);
 		k->prober.seen.theirs = 0;
 	}
-	if (last.follow != leave->follow || last.there != leave->there || last.old != leave->old) {
+	if (last.follow != clearance->follow || last.there != clearance->there ||
+	    last.old != clearance->old) {
 		k->changed = clock_boot();
 		k->jobs = (struct retry){0};
 	}
 }
 
-/* Rule U4: the leave is for the state that was reported last, and the note comes first. */
+/* Rule U4: the clearance is for the state that was reported last, and the note comes first. */
 static void go_on(struct keeper *k)
 {
-	if (k->role == ROLE_PRIMARY && !k->server.signal && k->leave.go_on &&
-	    k->leave.change == k->report.change && primary_may_go_on(&k->primary) &&
+	if (k->role == ROLE_PRIMARY && !k->server.signal && k->clearance.go_on &&
+	    k->clearance.change == k->report.change && primary_may_go_on(&k->primary) &&
 	    mark(k, DATA_AHEAD)) {
 		primary_go_on(&k->primary);
-		k->leave.go_on = false;
+		k->clearance.go_on = false;
 		k->changed = clock_boot();
 	}
 }
@@ -626,14 +630,14 @@ static void take_order(struct keeper *k, int client, const json_t *json)
 	k->starts.at = HA_TIME_ZERO;
 }
 
-/* Without an agent it goes on as it is, and begins nothing that needs a leave. */
+/* Without an agent it goes on as it is, and begins nothing that needs a clearance. */
 static void drop_client(struct keeper *k, int client)
 {
 	(void)close(TAKE_FD(k->clients[client]));
 	if (client == k->agent) {
 		k->agent = -1;
-		k->leave.old = k->leave.doubt = k->leave.go_on = false;
-		k->leave.follow &= k->source[0] != '\0';
+		k->clearance.old = k->clearance.doubt = k->clearance.go_on = false;
+		k->clearance.follow &= k->source[0] != '\0';
 	}
 	if (client == k->orderer) {
 		k->orderer = -1;
@@ -643,17 +647,17 @@ static void drop_client(struct keeper *k, int client)
 
 static void serve_client(struct keeper *k, int client)
 {
-	struct postgres_leave leave;
+	struct postgres_clearance clearance;
 	json_t *json;
 	int r;
 
 	while ((r = postgres_receive(k->clients[client], &json)) >= 0) {
 		if (json_is_string(json_object_get(json, "order"))) {
 			take_order(k, client, json);
-		} else if (postgres_leave_from_json(json, &leave) >= 0) {
+		} else if (postgres_clearance_from_json(json, &clearance) >= 0) {
 			k->reported &= k->agent == client;
 			k->agent = client;
-			take_leave(k, &leave);
+			take_clearance(k, &clearance);
 		}
 		json_decref(json);
 	}
@@ -693,7 +697,7 @@ int keeper_main(struct place *place, int listener)
 			   .clients = {-1, -1, -1, -1},
 			   .agent = -1,
 			   .orderer = -1,
-			   /* no leave for a former keeper fits */
+			   /* no clearance for a former keeper fits */
 			   .report.change = (uint32_t)(clock_boot().us / USEC_PER_MSEC)};
 
 	if (job_init(&k.job) < 0 || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
@@ -704,7 +708,7 @@ int keeper_main(struct place *place, int listener)
 		wait_and_listen(&k);
 		go_on(&k);
 		turn(&k);
-		if (k.has_leave)
+		if (k.has_clearance)
 			report(&k);
 	}
 	end_the_rest(&k);

@@ -6,7 +6,7 @@
  * When the commits of a primary wait for its standby, and what it may say of that one (rules U21,
  * U22). Pure.
  *
- *               standby lost             leave of the cluster
+ *               standby lost             clearance of the cluster
  *   in sync ------------------> frozen ------------------------> alone
  *      ^                          | it is back                   |   ^
  *      |                          v                   it is near v   | lost again
@@ -44,7 +44,8 @@ void primary_begin(struct primary *p, bool with, ha_time now);
 void primary_look(struct primary *p, const struct primary_facts *facts);
 /* The standby is another one now. */
 void primary_forget(struct primary *p);
-/* Whether the cluster's leave to go on alone counts: it is void while the standby is in sync. */
+/* Whether the cluster's clearance to go on alone counts: it is void while the standby is in
+ * sync. */
 bool primary_may_go_on(const struct primary *p);
 void primary_go_on(struct primary *p);
 

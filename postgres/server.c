@@ -100,7 +100,7 @@ void server_address(const struct place *place, const char *address, char *ret, s
 
 /* People may overrule what stands before their own file, but not what follows it. */
 static char *make_settings(const struct server *server, const struct place *place,
-			   const struct postgres_leave *leave,
+			   const struct postgres_clearance *clearance,
 			   const struct server_settings *settings)
 {
 	char theirs[PATH_MAX], names[NAME_SIZE + 32] = "", source[PATH_MAX] = "", *text;
@@ -114,7 +114,7 @@ static char *make_settings(const struct server *server, const struct place *plac
 			       "ssl_key_file = '%s/server.key'\n",
 			       place->folder, place->folder);
 	if (settings->waits)
-		server_standby_names(leave->other, names);
+		server_standby_names(clearance->other, names);
 	if (settings->source)
 		server_address(place, settings->source, source, sizeof source);
 	if (asprintf(&text,
@@ -148,9 +148,10 @@ static void reload(const struct server *server)
 }
 
 int server_configure(struct server *server, const struct place *place,
-		     const struct postgres_leave *leave, const struct server_settings *settings)
+		     const struct postgres_clearance *clearance,
+		     const struct server_settings *settings)
 {
-	_cleanup_free_ char *text = make_settings(server, place, leave, settings);
+	_cleanup_free_ char *text = make_settings(server, place, clearance, settings);
 	int r;
 
 	if (!text)
@@ -166,11 +167,11 @@ int server_configure(struct server *server, const struct place *place,
 	return 0;
 }
 
-int server_keep_secret(const struct place *place, const struct postgres_leave *leave)
+int server_keep_secret(const struct place *place, const struct postgres_clearance *clearance)
 {
 	char line[64 + POSTGRES_SECRET_SIZE];
 
-	(void)snprintf(line, sizeof line, "*:*:*:" SERVER_ROLE ":%s\n", leave->secret);
+	(void)snprintf(line, sizeof line, "*:*:*:" SERVER_ROLE ":%s\n", clearance->secret);
 	return put_own(place, "secret", line);
 }
 
@@ -342,9 +343,10 @@ static int compare_lines(const void *a, const void *b)
 }
 
 /* Lines of pg_hba.conf for both nodes, since it may be copied with the data; in a fixed order. */
-static char *let_in(const struct place *place, const struct postgres_leave *leave, const char *text)
+static char *let_in(const struct place *place, const struct postgres_clearance *clearance,
+		    const char *text)
 {
-	struct postgres_leave sorted = *leave;
+	struct postgres_clearance sorted = *clearance;
 	_cleanup_free_ char *lines = NULL;
 	size_t size, n = 0;
 	FILE *out = open_memstream(&lines, &size);
@@ -361,7 +363,7 @@ static char *let_in(const struct place *place, const struct postgres_leave *leav
 }
 
 /* ALTER SYSTEM writes a name at the start of each line. */
-static char *drop_ours(const struct place *, const struct postgres_leave *, const char *text)
+static char *drop_ours(const struct place *, const struct postgres_clearance *, const char *text)
 {
 	char *ret = calloc(1, strlen(text) + 1);
 
@@ -376,7 +378,7 @@ static char *drop_ours(const struct place *, const struct postgres_leave *, cons
 }
 
 /* start.conf gets "manual": else Debian starts a server of its own at the next boot. */
-static char *no_autostart(const struct place *, const struct postgres_leave *, const char *text)
+static char *no_autostart(const struct place *, const struct postgres_clearance *, const char *text)
 {
 	bool automatic = strncmp(text, "auto", 4) == 0 || strstr(text, "\nauto");
 
@@ -384,8 +386,10 @@ static char *no_autostart(const struct place *, const struct postgres_leave *, c
 }
 
 /* 1: it was changed. A file that is not there stays so. */
-static int edit(const char *path, const struct place *place, const struct postgres_leave *leave,
-		char *(*change)(const struct place *, const struct postgres_leave *, const char *))
+static int edit(const char *path, const struct place *place,
+		const struct postgres_clearance *clearance,
+		char *(*change)(const struct place *, const struct postgres_clearance *,
+				const char *))
 {
 	_cleanup_free_ char *text = NULL, *next = NULL, *real = realpath(path, NULL);
 	size_t n;
@@ -393,7 +397,7 @@ static int edit(const char *path, const struct place *place, const struct postgr
 
 	if (r < 0 || !text)
 		return r == -ENOENT ? 0 : r;
-	next = n < FILE_MAX ? change(place, leave, text) : NULL;
+	next = n < FILE_MAX ? change(place, clearance, text) : NULL;
 	if (!next)
 		return -ENOMEM;
 	if (strcmp(text, next) == 0)
@@ -417,21 +421,21 @@ bool server_hba_was_edited(const struct server *server)
 }
 
 int server_prepare(struct server *server, const struct place *place,
-		   const struct postgres_leave *leave)
+		   const struct postgres_clearance *clearance)
 {
 	char path[PATH_MAX], start[PATH_MAX + 16];
 	int hba, own, autostart;
 
 	ask_setting(place, "hba_file", server->hba);
-	hba = edit(server->hba, place, leave, let_in);
+	hba = edit(server->hba, place, clearance, let_in);
 	server->hba_at = changed_at(server->hba);
 	server->hba_at -= server->hba_at >= time(NULL); /* it may change again in this second */
 	(void)snprintf(path, sizeof path, "%s/postgresql.auto.conf", place->data.path);
-	own = edit(path, place, leave, drop_ours);
+	own = edit(path, place, clearance, drop_ours);
 	find_config(place, path);
 	(void)snprintf(start, sizeof start, "%.*s/start.conf", (int)(strrchr(path, '/') - path),
 		       path);
-	autostart = edit(start, place, leave, no_autostart);
+	autostart = edit(start, place, clearance, no_autostart);
 	if (hba > 0 || own > 0)
 		reload(server);
 	return hba < 0 ? hba : own < 0 ? own : autostart < 0 ? autostart : 0;

@@ -44,13 +44,14 @@ void server_address(const struct place *place, const char *address, char *ret, s
 
 /* Writes the settings, and has a server that runs read them if they have changed. -errno. */
 _must_check_ int server_configure(struct server *server, const struct place *place,
-				  const struct postgres_leave *leave,
+				  const struct postgres_clearance *clearance,
 				  const struct server_settings *settings);
 /* The secret, for libpq. -errno. */
-_must_check_ int server_keep_secret(const struct place *place, const struct postgres_leave *leave);
+_must_check_ int server_keep_secret(const struct place *place,
+				    const struct postgres_clearance *clearance);
 /* Lets the other copy in, and takes out of the files of people what would overrule us. -errno. */
 _must_check_ int server_prepare(struct server *server, const struct place *place,
-				const struct postgres_leave *leave);
+				const struct postgres_clearance *clearance);
 /* pg_hba.conf was changed since server_prepare(), as by a tool that writes the whole file, and has
  * been left alone for a moment. */
 bool server_hba_was_edited(const struct server *server);

@@ -522,11 +522,11 @@ void care_pair(struct care *v, const struct volume_pair *pair)
 	write_note(v);
 }
 
-void care_leave(struct care *v, const struct volume_leave *leave)
+void care_clearance(struct care *v, const struct volume_clearance *clearance)
 {
-	if (leave->link && !v->copy.leave.link && v->retry.step == STEP_CONNECT)
+	if (clearance->link && !v->copy.clearance.link && v->retry.step == STEP_CONNECT)
 		forgive(&v->retry);
-	v->copy.leave = *leave;
+	v->copy.clearance = *clearance;
 }
 
 void care_order(struct care *v, const struct volume_order *order)

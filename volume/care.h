@@ -58,9 +58,9 @@ struct care {
 	uint64_t pool_bytes, pool_free;
 };
 
-/* The agent has sent new settings, a new leave, or what it wants of the pair. */
+/* The agent has sent new settings, a new clearance, or what it wants of the pair. */
 void care_set(struct care *v, const struct volume_settings *settings);
-void care_leave(struct care *v, const struct volume_leave *leave);
+void care_clearance(struct care *v, const struct volume_clearance *clearance);
 void care_pair(struct care *v, const struct volume_pair *pair);
 /* Answered by a struct volume_done. */
 void care_order(struct care *v, const struct volume_order *order);

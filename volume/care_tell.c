@@ -51,7 +51,7 @@ static void report_copy(struct care *v)
 		return;
 	fresh.change = news == PLAN_CHANGE ? next_change(c) : c->change;
 	c->change = fresh.change;
-	c->carried = fresh.leave;
+	c->carried = fresh.clearance;
 	c->told = fresh.copy;
 	v->told = fresh;
 	care_tell(v->agent, &fresh, sizeof fresh);

@@ -47,10 +47,11 @@ static enum step end(const struct copy *c)
 									       : STEP_NONE;
 }
 
-/* The leave was for what is so now, and for nothing older (rule U4). */
+/* The clearance was for what is so now, and for nothing older (rule U4). */
 static bool may_go_on(const struct copy *c)
 {
-	return c->drbd.promoted && c->drbd.frozen && c->leave.go_on && c->leave.change == c->change;
+	return c->drbd.promoted && c->drbd.frozen && c->clearance.go_on &&
+	       c->clearance.change == c->change;
 }
 
 /* The other copy could be back, and lost again, before the kernel has the order to go on without
@@ -60,13 +61,13 @@ static enum step go_on(const struct copy *c)
 	return c->drbd.link == LINK_NONE ? STEP_GO_ON : STEP_CUT;
 }
 
-/* Cuts a link that the leave does not allow. A promotion may wait for that. */
+/* Cuts a link that the clearance does not allow. A promotion may wait for that. */
 static enum step cut(const struct copy *c)
 {
-	if (!c->leave.number || c->leave.link || c->drbd.link == LINK_NONE)
+	if (!c->clearance.number || c->clearance.link || c->drbd.link == LINK_NONE)
 		return STEP_NONE;
 	/* in good order a copy that is in use tells the other one that it is old */
-	return c->leave.leaves && !c->drbd.promoted ? STEP_LEAVE : STEP_CUT;
+	return c->clearance.leaves && !c->drbd.promoted ? STEP_LEAVE : STEP_CUT;
 }
 
 bool plan_is_stuck(const struct drbd *d)
@@ -79,7 +80,7 @@ static enum step join(const struct copy *c)
 {
 	const struct drbd *d = &c->drbd;
 
-	if (!c->leave.number)
+	if (!c->clearance.number)
 		return STEP_NONE;
 	if (plan_is_stuck(d) && !c->parted)
 		return STEP_RESYNC;
@@ -88,9 +89,9 @@ static enum step join(const struct copy *c)
 		return STEP_LEAVE;
 	if (c->moved && d->link != LINK_NONE)
 		return STEP_RENEW;
-	if (c->leave.link && d->link == LINK_NONE && !d->split)
+	if (c->clearance.link && d->link == LINK_NONE && !d->split)
 		return STEP_CONNECT;
-	if (c->leave.fresh && d->link == LINK_UP && d->resync == RESYNC_SAME &&
+	if (c->clearance.fresh && d->link == LINK_UP && d->resync == RESYNC_SAME &&
 	    d->disk == DISK_PARTIAL && d->other_disk == DISK_PARTIAL &&
 	    strcmp(c->settings.copy[0].name, c->settings.copy[1].name) < 0)
 		return STEP_DECLARE;
@@ -126,7 +127,7 @@ static enum step care_for(const struct copy *c)
 	step = join(c);
 	if (step != STEP_NONE)
 		return step;
-	if (d->promoted && d->frozen) /* leave to go on is near, and LVM takes its time (U9c) */
+	if (d->promoted && d->frozen) /* clearance to go on is near, and LVM takes its time (U9c) */
 		return STEP_NONE;
 	if (!c->counted) /* first: if LVM hangs, then in the step that can be ended */
 		return STEP_LIST;
@@ -211,10 +212,11 @@ enum step plan_pair(const struct copy *c)
 	return p->kept_wall_us && is_same(d) && d->disk == DISK_NEWEST ? STEP_UNKEEP : STEP_NONE;
 }
 
-/* The newest leave is carried out. Not while a step runs: that may be for an older leave. */
+/* The newest clearance is carried out. Not while a step runs: that may be for an older
+ * clearance. */
 static bool is_carried_out(const struct copy *c)
 {
-	return !c->busy && !may_go_on(c) && (c->leave.link || c->drbd.link == LINK_NONE);
+	return !c->busy && !may_go_on(c) && (c->clearance.link || c->drbd.link == LINK_NONE);
 }
 
 /* ---- what is told ---- */
@@ -273,7 +275,7 @@ void plan_report(const struct copy *c, struct volume_report *ret)
 		.kind = VOLUME_MESSAGE_REPORT,
 		.id = c->settings.id,
 		.copy = state_of(c),
-		.leave = is_carried_out(c) ? c->leave.number : c->carried,
+		.clearance = is_carried_out(c) ? c->clearance.number : c->carried,
 		.promoted = d->promoted,
 		.there = d->there && !c->parted,
 		.frozen = d->frozen,
@@ -327,7 +329,7 @@ enum plan_news plan_compare(const struct volume_report *a, const struct volume_r
 	    a->frozen != b->frozen || a->ahead != b->ahead || a->connected != b->connected ||
 	    a->in_sync != b->in_sync)
 		return PLAN_CHANGE;
-	return a->leave != b->leave || a->percent != b->percent || a->bytes != b->bytes ||
+	return a->clearance != b->clearance || a->percent != b->percent || a->bytes != b->bytes ||
 			       a->pool_free != b->pool_free || strcmp(a->problem, b->problem) != 0
 		       ? PLAN_PROGRESS
 		       : PLAN_SAME;

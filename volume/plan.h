@@ -84,11 +84,11 @@ struct copy {
 	bool removed;	/* by STEP_REMOVE */
 	bool kept;	/* its last whole state, while it is overwritten (rule U14) */
 	uint64_t made;	/* so many bytes have room in this copy */
-	uint64_t most_kib;	   /* to be copied when the resync began */
-	struct volume_leave leave; /* the newest; number 0: none yet */
-	uint32_t carried;	   /* number of the newest one that has been carried out */
-	uint32_t change;	   /* of the newest report */
-	uint8_t told;		   /* enum copy_state in the newest report */
+	uint64_t most_kib;		   /* to be copied when the resync began */
+	struct volume_clearance clearance; /* the newest; number 0: none yet */
+	uint32_t carried;		   /* number of the newest one that has been carried out */
+	uint32_t change;		   /* of the newest report */
+	uint8_t told;			   /* enum copy_state in the newest report */
 };
 
 /* Connected to a copy that counts as half written, and no resync has begun (rule U11c). */
@@ -100,8 +100,8 @@ enum step plan_pair(const struct copy *copy);
 bool plan_report_pair(const struct copy *copy, struct volume_pair_report *ret);
 /* All but `change`, the times and the problem. */
 void plan_report(const struct copy *copy, struct volume_report *ret);
-/* How a report differs from the last one: not at all; in `leave`, figures or the problem; or in the
- * state of the copies. */
+/* How a report differs from the last one: not at all; in `clearance`, figures or the problem; or in
+ * the state of the copies. */
 enum plan_news { PLAN_SAME, PLAN_PROGRESS, PLAN_CHANGE };
 enum plan_news plan_compare(const struct volume_report *a, const struct volume_report *b);
 

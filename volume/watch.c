@@ -280,7 +280,7 @@ static void serve_hold(const struct watch *w, struct hold *h)
 union message {
 	uint8_t kind;
 	struct volume_settings settings;
-	struct volume_leave leave;
+	struct volume_clearance clearance;
 	struct volume_order order;
 	struct volume_pair pair;
 };
@@ -353,9 +353,9 @@ static bool take_message(struct watch *w)
 		take_settings(w, &m.settings);
 	else if (n == sizeof m.order && m.kind == VOLUME_MESSAGE_ORDER)
 		take_order(w, &m.order);
-	else if (n == sizeof m.leave && m.kind == VOLUME_MESSAGE_LEAVE &&
-		 (v = find_care(w, m.leave.id)))
-		care_leave(v, &m.leave);
+	else if (n == sizeof m.clearance && m.kind == VOLUME_MESSAGE_CLEARANCE &&
+		 (v = find_care(w, m.clearance.id)))
+		care_clearance(v, &m.clearance);
 	else if (n == sizeof m.pair && m.kind == VOLUME_MESSAGE_PAIR &&
 		 (v = find_care(w, m.pair.id)))
 		care_pair(v, &m.pair);

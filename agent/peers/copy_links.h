@@ -13,7 +13,7 @@
 struct copy_links {
 	struct {
 		uint32_t id; /* 0: free */
-		bool may;    /* it may be connected (struct copy_leave) */
+		bool may;    /* it may be connected (struct copy_clearance) */
 		struct copy_link choice;
 	} volume[VOLUMES_MAX];
 	ha_time looked_at;

@@ -15,7 +15,7 @@
 
 #define CONNECT_US (20 * USEC_PER_MSEC)
 
-/* Of the leave, what changes by itself. */
+/* Of the clearance, what changes by itself. */
 struct news {
 	uint32_t chosen, change;
 	uint8_t heard; /* bit by link */
@@ -29,8 +29,8 @@ struct copy {
 	int fd;	     /* with its keeper; -1: none */
 	sd_event_source *source;
 	ha_time tried;
-	struct postgres_report report; /* COPY_UNKNOWN: nothing yet */
-	struct copy_leave leave;       /* of the core */
+	struct postgres_report report;	 /* COPY_UNKNOWN: nothing yet */
+	struct copy_clearance clearance; /* of the core */
 	struct news told;
 	bool stale; /* all of it is to be told again */
 };
@@ -83,7 +83,7 @@ static struct copy *find_copy(const struct databases *d, uint32_t id)
 
 /* ---- from the keeper ---- */
 
-/* There is no link that would have to be cut first (rule U21): each leave is carried out. */
+/* There is no link that would have to be cut first (rule U21): each clearance is carried out. */
 static void tell_core(const struct copy *copy)
 {
 	const struct database_config *database = config_of(copy);
@@ -102,7 +102,7 @@ static void tell_core(const struct copy *copy)
 				      .ahead = r->ahead,
 				      .serves = true,
 				      .change = r->change,
-				      .leave = copy->leave.number,
+				      .clearance = copy->clearance.number,
 				      .in_sync = in_sync ? node_bit(other) : 0,
 				      .promoted = r->promoted ? node_bit(host->self) : 0,
 				      .wall_s = clock_wall_us() / USEC_PER_SEC}});
@@ -189,13 +189,13 @@ static struct news gather(const struct copy *copy, const struct database_config 
 		.chosen = by->number ? 1U | (uint32_t)hash64_u64(hash64_u64(by->node, by->number),
 								 by->incarnation)
 				     : 0,
-		.go_on = copy->leave.go_on,
-		.change = copy->leave.go_on ? copy->leave.change : 0};
+		.go_on = copy->clearance.go_on,
+		.change = copy->clearance.go_on ? copy->clearance.change : 0};
 }
 
 /* Links that work come first, of these the ones that clients do not use (rule U9b). */
 static void put_addresses(const struct host *host, uint8_t other, uint8_t heard,
-			  struct postgres_leave *ret)
+			  struct postgres_clearance *ret)
 {
 	const struct config *config = host->config;
 	uint8_t links[LINKS_MAX], n = 0;
@@ -215,23 +215,23 @@ static void tell_keeper(struct copy *copy, const struct database_config *databas
 {
 	const struct databases *d = copy->all;
 	uint8_t other = other_of(d->host, database), digest[DIGEST_BYTES];
-	struct postgres_leave leave = {.timeout_ms =
-					       (uint32_t)(database->timeout_us / USEC_PER_MSEC),
-				       .there = news->there,
-				       .follow = news->follow,
-				       .old = news->old,
-				       .chosen = news->chosen,
-				       .doubt = news->doubt,
-				       .go_on = news->go_on,
-				       .change = news->change};
+	struct postgres_clearance clearance = {
+		.timeout_ms = (uint32_t)(database->timeout_us / USEC_PER_MSEC),
+		.there = news->there,
+		.follow = news->follow,
+		.old = news->old,
+		.chosen = news->chosen,
+		.doubt = news->doubt,
+		.go_on = news->go_on,
+		.change = news->change};
 
-	memcpy(leave.other, d->host->config->nodes[other].name, sizeof leave.other);
-	put_addresses(d->host, other, news->heard, &leave);
+	memcpy(clearance.other, d->host->config->nodes[other].name, sizeof clearance.other);
+	put_addresses(d->host, other, news->heard, &clearance);
 	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &copy->id, sizeof copy->id, digest);
-	hex_write(digest, POSTGRES_SECRET_SIZE / 2, leave.secret);
-	copy->stale = postgres_send(copy->fd, postgres_leave_to_json(&leave)) < 0;
+	hex_write(digest, POSTGRES_SECRET_SIZE / 2, clearance.secret);
+	copy->stale = postgres_send(copy->fd, postgres_clearance_to_json(&clearance)) < 0;
 	copy->told = *news;
-	explicit_bzero(leave.secret, sizeof leave.secret);
+	explicit_bzero(clearance.secret, sizeof clearance.secret);
 }
 
 static void find_keeper(struct copy *copy, const struct database_config *database, ha_time now)
@@ -294,7 +294,7 @@ void databases_allow(struct databases *d, const struct core_action *action)
 
 	if (!copy)
 		return;
-	copy->leave = action->volume;
+	copy->clearance = action->volume;
 	if (copy->report.copy != COPY_UNKNOWN)
 		tell_core(copy);
 }

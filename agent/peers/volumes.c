@@ -25,7 +25,7 @@
 #define SAY_AGAIN_US   (60 * USEC_PER_SEC) /* another problem of the same copy */
 #define ORDERS_MAX     32
 #define LINKS_US       (100 * USEC_PER_MSEC)
-#define LET_GO_US      (5 * USEC_PER_SEC) /* for a leave that may still come */
+#define LET_GO_US      (5 * USEC_PER_SEC) /* for a clearance that may still come */
 
 /* What is known of the copy of one volume here. */
 struct copy {
@@ -158,7 +158,7 @@ static void tell_core(struct volumes *v, uint8_t index, const struct volume_repo
 			   .ahead = r->ahead,
 			   .serves = serves,
 			   .change = r->change,
-			   .leave = r->leave,
+			   .clearance = r->clearance,
 			   .connected = r->connected ? other : 0,
 			   .in_sync = r->in_sync ? other : 0,
 			   .promoted = (r->promoted ? self : 0) | (r->there ? other : 0),
@@ -451,7 +451,7 @@ static void on_let_go(void *, bool good, const char *problem)
 		log_warning("writes to a volume still wait: %s", problem);
 }
 
-/* The group of the volume is to stop here, and no leave to continue will come. */
+/* The group of the volume is to stop here, and no clearance to continue will come. */
 static bool is_given_up(const struct volumes *v, const struct copy *copy, ha_time now)
 {
 	int volume = find_volume(v, copy->report.id);
@@ -523,8 +523,8 @@ void volumes_dispatch(struct volumes *v, ha_time now)
 void volumes_allow(struct volumes *v, const struct core_action *action)
 {
 	const struct volume_config *volume = &v->host->config->volumes[action->volume.volume];
-	const struct volume_leave leave = {
-		.kind = VOLUME_MESSAGE_LEAVE,
+	const struct volume_clearance clearance = {
+		.kind = VOLUME_MESSAGE_CLEARANCE,
 		.id = volume->id,
 		.number = action->volume.number,
 		.change = action->volume.change,
@@ -534,8 +534,8 @@ void volumes_allow(struct volumes *v, const struct core_action *action)
 		.fresh = action->volume.fresh,
 	};
 
-	copy_links_allow(&v->links, v->host, volume->id, leave.link);
-	if (v->process.fd >= 0 && tell(v, &leave, sizeof leave) < 0)
+	copy_links_allow(&v->links, v->host, volume->id, clearance.link);
+	if (v->process.fd >= 0 && tell(v, &clearance, sizeof clearance) < 0)
 		companion_close(&v->process); /* the next one begins with the whole state */
 }
 

@@ -424,7 +424,7 @@ static const struct {
 	HAS(DISK, disk.order.by), HAS(DISK, disk.text), HAS(DISK, disk.beats),
 	HAS(VOLUME, volume.volume), HAS(VOLUME, volume.copy), HAS(VOLUME, volume.percent),
 	HAS(VOLUME, volume.frozen), HAS(VOLUME, volume.ahead), HAS(VOLUME, volume.serves),
-	HAS(VOLUME, volume.change), HAS(VOLUME, volume.leave), HAS(VOLUME, volume.connected),
+	HAS(VOLUME, volume.change), HAS(VOLUME, volume.clearance), HAS(VOLUME, volume.connected),
 	HAS(VOLUME, volume.in_sync), HAS(VOLUME, volume.promoted), HAS(VOLUME, volume.wall_s),
 	HAS(SITE_WORD, site_word.term), HAS(SITE_WORD, site_word.role),
 	HAS(SITE_WORD, site_word.complete), HAS(SITE_WORD, site_word.needs),

@@ -13,11 +13,11 @@ static void check_messages(const char *text)
 {
 	json_t *json = json_loads(text, 0, NULL);
 	struct postgres_report report;
-	struct postgres_leave leave;
+	struct postgres_clearance leave;
 
 	if (postgres_report_from_json(json, &report) >= 0)
 		assert(report.copy < COPY_STATE_COUNT_ && !strpbrk(report.problem, "\n\033"));
-	if (postgres_leave_from_json(json, &leave) >= 0)
+	if (postgres_clearance_from_json(json, &leave) >= 0)
 		assert(!strpbrk(leave.other, "'\"\n ") && !strpbrk(leave.secret, "'\n:") &&
 		       !strpbrk(leave.theirs[0], "'\n "));
 	json_decref(json);

@@ -162,7 +162,7 @@ static void carry_out(struct world *w, struct node *n, const struct core_action 
 		quorum_order(w, n, a);
 		break;
 	case CORE_ACTION_VOLUME:
-		volume_leave(w, n, &a->volume);
+		volume_clearance(w, n, &a->volume);
 		break;
 	case CORE_ACTION_SITE:
 		sites_order(w, n, a);

@@ -39,16 +39,17 @@ static struct sim_volume *volume_of(struct world *w, unsigned int resource)
 	return NULL;
 }
 
-/* A leave and a connection are known by their numbers: a newer one may have come by then. */
+/* A clearance and a connection are known by their numbers: a newer one may have come by then. */
 static void later(struct world *w, const struct sim_volume *v, const struct sim_copy *x,
 		  enum step step, uint64_t us)
 {
-	world_push(w, w->now + us,
-		   (struct happening_entry){.type = HAPPENS_COPY,
-					    .node = x->node,
-					    .a = (uint32_t)(v - w->volumes.volume),
-					    .link = (uint8_t)step,
-					    .b = step == STEP_LEAVE ? x->leave.number : v->met});
+	world_push(
+		w, w->now + us,
+		(struct happening_entry){.type = HAPPENS_COPY,
+					 .node = x->node,
+					 .a = (uint32_t)(v - w->volumes.volume),
+					 .link = (uint8_t)step,
+					 .b = step == STEP_LEAVE ? x->clearance.number : v->met});
 }
 
 static uint64_t late_us(struct world *w)
@@ -266,7 +267,7 @@ static void report(struct world *w, struct sim_volume *v, struct sim_copy *x)
 		.frozen = x->primary && !x->alone && v->link == SIM_CUT,
 		.ahead = x->ahead,
 		.change = x->change,
-		.leave = x->left,
+		.clearance = x->left,
 		.connected = v->link != SIM_CUT ? other : 0,
 		.in_sync = v->link == SIM_SAME ? other : 0,
 		.promoted = who_is_promoted(v, x),
@@ -277,16 +278,16 @@ static void report(struct world *w, struct sim_volume *v, struct sim_copy *x)
 	node_event(w, n, &event);
 }
 
-void volume_leave(struct world *w, const struct node *n, const struct copy_leave *leave)
+void volume_clearance(struct world *w, const struct node *n, const struct copy_clearance *clearance)
 {
-	struct sim_volume *v = &w->volumes.volume[leave->volume];
+	struct sim_volume *v = &w->volumes.volume[clearance->volume];
 	struct sim_copy *x = copy_on(v, n->id);
 
 	if (!x) {
-		world_violate(w, "bound", "n%u has no copy of v%u", n->id, leave->volume);
+		world_violate(w, "bound", "n%u has no copy of v%u", n->id, clearance->volume);
 		return;
 	}
-	x->leave = *leave;
+	x->clearance = *clearance;
 	later(w, v, x, STEP_LEAVE, late_us(w));
 }
 
@@ -295,7 +296,7 @@ static void disconnect(struct world *w, struct sim_volume *v, struct sim_copy *x
 {
 	struct sim_copy *o = other_of(v, x);
 
-	if (x->leave.leaves && v->link == SIM_SAME && o->primary) {
+	if (x->clearance.leaves && v->link == SIM_SAME && o->primary) {
 		x->whole = false;
 		o->alone = o->ahead = true;
 	}
@@ -304,15 +305,15 @@ static void disconnect(struct world *w, struct sim_volume *v, struct sim_copy *x
 
 static void carry_out(struct world *w, struct sim_volume *v, struct sim_copy *x, uint64_t number)
 {
-	const struct copy_leave *leave = &x->leave;
+	const struct copy_clearance *clearance = &x->clearance;
 
-	if (!w->node[x->node].core || leave->number != number || x->left == number)
+	if (!w->node[x->node].core || clearance->number != number || x->left == number)
 		return;
-	x->links = leave->link != 0;
+	x->links = clearance->link != 0;
 	if (!x->links && v->link != SIM_CUT)
 		disconnect(w, v, x);
-	if (leave->go_on && x->primary && !x->alone && v->link == SIM_CUT &&
-	    leave->change == x->change) {
+	if (clearance->go_on && x->primary && !x->alone && v->link == SIM_CUT &&
+	    clearance->change == x->change) {
 		trace(w, x->node, "volume  v%td: goes on alone", v - w->volumes.volume);
 		x->alone = x->ahead = true;
 		x->change++;
@@ -333,7 +334,7 @@ void volume_started(struct world *w, const struct node *n)
 			continue;
 		x->links = x->links && v->link != SIM_CUT;
 		x->left = x->left_told = 0;
-		x->leave = (struct copy_leave){0};
+		x->clearance = (struct copy_clearance){0};
 		changed(w, v, x);
 	}
 }

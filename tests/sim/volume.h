@@ -31,9 +31,9 @@ struct sim_copy {
 	/* the truth */
 	bool has; /* every acknowledged write */
 	/* the program beside the agent */
-	uint32_t change, reported; /* state of the kernel; what the agent was told */
-	uint32_t left, left_told;  /* number of the leave that was carried out last */
-	struct copy_leave leave;   /* the newest one */
+	uint32_t change, reported;	 /* state of the kernel; what the agent was told */
+	uint32_t left, left_told;	 /* number of the clearance that was carried out last */
+	struct copy_clearance clearance; /* the newest one */
 };
 
 enum sim_link { SIM_CUT, SIM_RESYNC, SIM_SAME };
@@ -60,7 +60,8 @@ void volume_happen(struct world *w, const struct happening_entry *e);
 void volume_power_off(struct world *w, const struct node *n);
 /* An agent has started, or goes on. */
 void volume_started(struct world *w, const struct node *n);
-void volume_leave(struct world *w, const struct node *n, const struct copy_leave *leave);
+void volume_clearance(struct world *w, const struct node *n,
+		      const struct copy_clearance *clearance);
 /* The start or stop of a resource is done. False: it could not be promoted. */
 bool volume_start(struct world *w, const struct node *n, unsigned int resource);
 void volume_stop(struct world *w, const struct node *n, unsigned int resource);

@@ -57,28 +57,28 @@ story events that are none of ours, or none of DRBD's
 # ---- the next step ----
 
 define DRBD has $settings...: for s in $settings: set drbd.$s
-define the leave has $settings...: for s in $settings: set leave.$s
+define the clearance has $settings...: for s in $settings: set clearance.$s
 # Connected, in sync, and allowed to be.
 define a calm copy
 	call forget; set listed=yes seen=yes asked=yes counted=yes made=(8 * MIB) change=5
 	set settings.id=7 settings.bytes=(8 * MIB)
 	set settings.copy[0].name="n1" settings.copy[1].name="n2"
 	DRBD has up=yes disk=DISK_NEWEST other_disk=DISK_NEWEST link=LINK_UP resync=RESYNC_SAME
-	DRBD has size_kib=8192; the leave has number=1 change=5 link=yes
+	DRBD has size_kib=8192; the clearance has number=1 change=5 link=yes
 condition next is $step: plan_next() = STEP_$step
 define it reports: set FORMER=TOLD; call plan_report &TOLD
 
 story the life of a copy
 	a calm copy; next is NONE; set asked=no; next is ASK
 	set asked=yes; clear drbd; DRBD has other_disk=DISK_UNKNOWN; next is UP
-	DRBD has up=yes disk=DISK_ALONE; the leave has number=0
+	DRBD has up=yes disk=DISK_ALONE; the clearance has number=0
 	next is NONE # it connects to nobody before it may
-	the leave has number=1; next is CONNECT
+	the clearance has number=1; next is CONNECT
 	DRBD has split=yes; next is NONE # a person decides
 	a calm copy; DRBD has disk=DISK_NONE promoted=yes; next is UP # it has failed
 	DRBD has link=LINK_TRIES; next is NONE # then it may lack what only the other one has
 	a calm copy; set moved=yes; next is RENEW
-	the leave has link=no; next is CUT; the leave has leaves=yes; next is LEAVE
+	the clearance has link=no; next is CUT; the clearance has leaves=yes; next is LEAVE
 	a calm copy; set settings.bytes=(16 * MIB); next is GROW
 	a calm copy; set kept=yes; next is UNSNAP
 
@@ -100,22 +100,23 @@ story it goes on alone (U4)
 	a calm copy
 	DRBD has promoted=yes frozen=yes link=LINK_TRIES resync=RESYNC_OFF other_disk=DISK_UNKNOWN
 	next is NONE
-	the leave has go_on=yes; next is CUT # so that the other one is not back meanwhile
+	the clearance has go_on=yes; next is CUT # so that the other one is not back meanwhile
 	DRBD has link=LINK_NONE; next is GO_ON
-	set change=6; next is CONNECT # the leave was for something older
+	set change=6; next is CONNECT # the clearance was for something older
 	set change=5; DRBD has promoted=no; next is CONNECT
 
 story two empty copies, and one node of the two that says so
 	a calm copy; DRBD has disk=DISK_PARTIAL other_disk=DISK_PARTIAL; next is NONE
-	the leave has fresh=yes; next is DECLARE
+	the clearance has fresh=yes; next is DECLARE
 	set settings.copy[0].name="n3"; next is NONE
 
 # ---- reports ----
 
-story a leave is carried out when the kernel is as it says, and nothing older is under way
-	a calm copy; the leave has number=4 link=no; set carried=3; it reports; TOLD.leave = 3
-	DRBD has link=LINK_NONE; set busy=yes; it reports; TOLD.leave = 3 # it may connect
-	set busy=no; it reports; TOLD.leave = 4; not TOLD.connected; not TOLD.in_sync
+story a clearance is carried out when the kernel is as it says, and nothing older is under way
+	a calm copy; the clearance has number=4 link=no; set carried=3
+	it reports; TOLD.clearance = 3
+	DRBD has link=LINK_NONE; set busy=yes; it reports; TOLD.clearance = 3 # it may connect
+	set busy=no; it reports; TOLD.clearance = 4; not TOLD.connected; not TOLD.in_sync
 
 define a disk that is $disk is told as $copy
 	DRBD has disk=DISK_$disk; it reports; TOLD.copy = COPY_$copy

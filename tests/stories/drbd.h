@@ -18,8 +18,8 @@ static struct {
 
 static inline bool drbd_is_connected(const struct world *w)
 {
-	return !DRBD.cut && !w->dead[0] && !w->dead[1] && w->leave[0].link && w->leave[1].link &&
-	       (DRBD.whole[0] || DRBD.whole[1]);
+	return !DRBD.cut && !w->dead[0] && !w->dead[1] && w->clearance[0].link &&
+	       w->clearance[1].link && (DRBD.whole[0] || DRBD.whole[1]);
 }
 
 static inline struct copy_report drbd_report(const struct world *w, uint8_t i)
@@ -36,7 +36,7 @@ static inline struct copy_report drbd_report(const struct world *w, uint8_t i)
 		.serves = DRBD.serves,
 		.frozen = promoted && !link && !DRBD.alone[i],
 		.change = DRBD.said[i].change,
-		.leave = w->leave[i].number,
+		.clearance = w->clearance[i].number,
 		.connected = link ? other : 0,
 		.in_sync = link ? other : 0,
 		.promoted = (promoted ? node_bit(i) : 0) |
@@ -57,7 +57,7 @@ static inline void drbd_work(struct world *w, uint8_t i)
 
 	if (w->dead[i]) {
 		DRBD.alone[i] = false;
-		memset(&w->leave[i], 0, sizeof w->leave[i]);
+		memset(&w->clearance[i], 0, sizeof w->clearance[i]);
 		memset(&DRBD.said[i], 0, sizeof DRBD.said[i]);
 		return;
 	}
@@ -65,17 +65,17 @@ static inline void drbd_work(struct world *w, uint8_t i)
 		DRBD.whole[0] = DRBD.whole[1] = true;
 		DRBD.alone[0] = DRBD.alone[1] = DRBD.ahead[0] = DRBD.ahead[1] = false;
 	} else if (w->running[i][0] &&
-		   ((w->leave[i].go_on && w->leave[i].change == DRBD.said[i].change) ||
+		   ((w->clearance[i].go_on && w->clearance[i].change == DRBD.said[i].change) ||
 		    (w->alone[i] && !DRBD.said[i].promoted))) {
 		DRBD.alone[i] = DRBD.ahead[i] = true;
 	}
 	now = drbd_report(w, i);
 	if (memcmp(&now, &DRBD.said[i], offsetof(struct copy_report, wall_s)) == 0 && now.change)
 		return;
-	now.leave = DRBD.said[i].leave; /* what is new besides? */
+	now.clearance = DRBD.said[i].clearance; /* what is new besides? */
 	now.change += !now.change ||
 		      memcmp(&now, &DRBD.said[i], offsetof(struct copy_report, wall_s)) != 0;
-	now.leave = w->leave[i].number;
+	now.clearance = w->clearance[i].number;
 	DRBD.said[i] = now;
 	if (!w->frozen[i])
 		drbd_tell(w, i);

@@ -65,10 +65,11 @@ story writes go on while the cluster is in maintenance mode, too
 	started; order CLUSTER_SUSPEND -> ACCEPTED
 	the copies lose each other; wait 100ms; n0 writes alone
 
-story a program beside the agent that began anew has no leave, and gets the one that stands
-	started; leave[n0].link = {n1}
-	clear leave[n0]; DRBD of n0 reports leave=0 # the kernel's connection outlives the program
-	leave[n0].link = {n1}
+story a program beside the agent that began anew has no clearance, and gets the one that stands
+	started; clearance[n0].link = {n1}
+	clear clearance[n0]
+	DRBD of n0 reports clearance=0 # the kernel's connection outlives the program
+	clearance[n0].link = {n1}
 
 # ---- the other copy takes over ----
 
@@ -97,7 +98,7 @@ story a copy that was promoted for a moment may have written, though its kernel 
 story an agent is restarted when the row names its copy alone, before that was promoted (U6)
 	started; set slow_start[n1]={r0}
 	power off n0; wait 500ms; n1 was told to promote alone; the row names {n1}
-	set slow_start[n1]={} broken[n1]={r0}; clear DRBD.said[n1] leave[n1]; boot n1; wait 3s
+	set slow_start[n1]={} broken[n1]={r0}; clear DRBD.said[n1] clearance[n1]; boot n1; wait 3s
 	boot n0; wait 3s; g0 is online on n0
 
 story the next owner waits for the end of a stop that succeeds, but not for one that fails (U10)
@@ -241,11 +242,12 @@ story nor while it runs the resource as that was before (U5)
 	wait 1s; n0 runs r0
 	r0 gets the volume; during 1s n0.v0.intent.by = n1
 
-define the new copy reports $fields...: n2 gets VOLUME leave=leave[n2].number serves=yes $fields
+define the new copy reports $fields...
+	n2 gets VOLUME clearance=clearance[n2].number serves=yes $fields
 define n2 is given a copy in the place of n1
 	started; set DRBD.serves=yes; give v0 copies={n0,n2}; all are reconfigured
 	the copies lose each other; wait 1s # by the node that has it in use
-	the row names {n0}; n0 runs r0; n0 writes alone; leave[n0].link = {n2}
+	the row names {n0}; n0 runs r0; n0 writes alone; clearance[n0].link = {n2}
 	the new copy reports change=1000 copy=COPY_PARTIAL; wait 1s; n0.v0.complete = {n0}
 
 story a copy that has moved counts when it has everything (U17)

@@ -90,9 +90,9 @@ struct world {
 	uint8_t last_answer;
 	unsigned int answered[ANSWER_CODE_COUNT_]; /* how often, by code */
 	unsigned int starts, seen[800], sent[N_MAX];
-	struct copy_leave leave[N_MAX];	    /* what DRBD may do, of the one volume */
-	struct core_action site[N_MAX];	    /* the newest question to etcd; round 0: answered */
-	bool alone[N_MAX], by_force[N_MAX]; /* how the volume was last to be promoted */
+	struct copy_clearance clearance[N_MAX]; /* what DRBD may do, of the one volume */
+	struct core_action site[N_MAX];		/* the newest question to etcd; round 0: answered */
+	bool alone[N_MAX], by_force[N_MAX];	/* how the volume was last to be promoted */
 	struct datagram *queue[QUEUE];
 	unsigned int n_queue;
 	uint64_t datagram_us; /* all share a line, which each takes for so long */
@@ -586,7 +586,7 @@ static inline void carry_out(struct world *w, uint8_t i, const struct core_actio
 		round_begin(w, i, a);
 		break;
 	case CORE_ACTION_VOLUME:
-		w->leave[i] = a->volume;
+		w->clearance[i] = a->volume;
 		break;
 	case CORE_ACTION_MONITOR: /* has been */
 		break;

@@ -52,7 +52,7 @@ static void start_agent(struct world *w, uint8_t i)
 	w->config = made.after;
 	if (i < 2) {
 		made.begun[i] = w->now;
-		memset(&w->leave[i], 0, sizeof w->leave[i]);
+		memset(&w->clearance[i], 0, sizeof w->clearance[i]);
 		memset(&made.said[i], 0, sizeof made.said[i]);
 	}
 }
@@ -69,7 +69,7 @@ static void note_lives(struct world *w)
 
 static bool links(const struct world *w, uint8_t i)
 {
-	return lives(w, i) && made.up[i] && w->leave[i].link;
+	return lives(w, i) && made.up[i] && w->clearance[i].link;
 }
 
 static bool is_connected(const struct world *w)
@@ -87,7 +87,7 @@ static void work_links(struct world *w)
 		made.meet_at = ha_time_add(w->now, made.pace->connect_us);
 	if (!is_connected(w))
 		return;
-	if (!made.whole[0] && !made.whole[1] && w->leave[0].fresh && !w->frozen[0])
+	if (!made.whole[0] && !made.whole[1] && w->clearance[0].fresh && !w->frozen[0])
 		made.whole[0] = made.whole[1] = true; /* STEP_DECLARE */
 	else if (made.whole[0] || made.whole[1])
 		made.whole[0] = made.whole[1] = true; /* by a resync */
@@ -102,7 +102,7 @@ static void work(struct world *w, uint8_t i)
 	if (!lives(w, i)) {
 		made.up[i] = made.up[i] && made.killed[i];
 		memset(said, 0, sizeof *said);
-		memset(&w->leave[i], 0, sizeof w->leave[i]);
+		memset(&w->clearance[i], 0, sizeof w->clearance[i]);
 		return;
 	}
 	if (!made.applied[i] || w->frozen[i] || ago < made.pace->look_us)
@@ -114,15 +114,15 @@ static void work(struct world *w, uint8_t i)
 	now.in_sync = now.connected && made.whole[0] ? other : 0;
 	now.promoted = w->running[i][0] ? node_bit(i) : 0;
 	now.promoted |= now.connected && w->running[1 - i][0] ? other : 0;
-	now.frozen =
-		now.promoted & node_bit(i) && !now.connected && !w->leave[i].go_on && !w->alone[i];
+	now.frozen = now.promoted & node_bit(i) && !now.connected && !w->clearance[i].go_on &&
+		     !w->alone[i];
 	now.change = said->change;
-	now.leave = said->leave;
+	now.clearance = said->clearance;
 	if (!now.change || memcmp(&now, said, sizeof now) != 0)
 		now.change++;
-	else if (said->leave == w->leave[i].number)
+	else if (said->clearance == w->clearance[i].number)
 		return;
-	now.leave = w->leave[i].number;
+	now.clearance = w->clearance[i].number;
 	*said = now;
 	step(w, i, &(struct core_event){.type = CORE_EVENT_VOLUME, .volume = now});
 }
@@ -339,7 +339,7 @@ TEST(both_disks_replaced)
 	for (uint8_t i = 0; i < 2; i++)
 		start_agent(w, i);
 	run(w, 5 * SECOND);
-	assert_false(w->leave[0].fresh || made.whole[0]);
+	assert_false(w->clearance[0].fresh || made.whole[0]);
 	assert_int_equal(owner(w), -1);
 	world_free(w);
 }

@@ -25,7 +25,7 @@ struct world {
 	bool proving;
 	/* the cluster */
 	bool there, in_row, said_in_sync;
-	uint32_t change, word, leave;
+	uint32_t change, word, clearance;
 	unsigned int joined, went_on;
 };
 
@@ -74,7 +74,7 @@ static void move_server(struct world *w, bool faults)
 /* As postgres/keeper.c drives it. */
 static void move_keeper(struct world *w)
 {
-	if (w->leave == w->change && primary_may_go_on(&w->p)) {
+	if (w->clearance == w->change && primary_may_go_on(&w->p)) {
 		w->went_on += !w->p.allowed;
 		primary_go_on(&w->p);
 	}
@@ -91,7 +91,7 @@ static void move_keeper(struct world *w)
 	w->said_in_sync = w->p.in_sync;
 }
 
-/* The row is of some report, and its leave may come late. */
+/* The row is of some report, and its clearance may come late. */
 static void move_cluster(struct world *w)
 {
 	if (!draw(w, 10)) {
@@ -99,7 +99,7 @@ static void move_cluster(struct world *w)
 		w->in_row = w->said_in_sync && w->there;
 	}
 	if (!draw(w, 10) && !w->in_row)
-		w->leave = w->word;
+		w->clearance = w->word;
 }
 
 static void play(struct world *w, unsigned int steps, bool faults)
@@ -291,17 +291,17 @@ TEST(lines_of_people_stay)
 
 TEST(messages)
 {
-	const struct postgres_leave leave = {.other = "n2",
-					     .theirs = {"10.0.0.2", "fd00::2"},
-					     .ours = {"10.0.0.1"},
-					     .secret = "00ff",
-					     .chosen = UINT32_MAX,
-					     .go_on = true};
+	const struct postgres_clearance clearance = {.other = "n2",
+						     .theirs = {"10.0.0.2", "fd00::2"},
+						     .ours = {"10.0.0.1"},
+						     .secret = "00ff",
+						     .chosen = UINT32_MAX,
+						     .go_on = true};
 	struct postgres_report report = {
 		.copy = COPY_OLD, .behind_bytes = -1, .problem = "two\nlines"};
 	char folder[] = "/tmp/holdfast-test-XXXXXX";
 	_cleanup_close_ int listener = -1, agent = -1, keeper = -1;
-	struct postgres_leave heard;
+	struct postgres_clearance heard;
 	json_t *json = NULL;
 
 	assert_true(mkdtemp(folder) && chdir(folder) == 0 && mkdir(POSTGRES_FOLDER, 0700) == 0);
@@ -310,10 +310,10 @@ TEST(messages)
 	agent = postgres_connect(folder, "db");
 	keeper = accept(listener, NULL, NULL);
 	assert_int_equal(postgres_receive(keeper, &json), -EAGAIN);
-	assert_int_equal(postgres_send(agent, postgres_leave_to_json(&leave)), 0);
+	assert_int_equal(postgres_send(agent, postgres_clearance_to_json(&clearance)), 0);
 	assert_int_equal(postgres_receive(keeper, &json), 0);
 	assert_int_equal(postgres_report_from_json(json, &report), -EINVAL);
-	assert_int_equal(postgres_leave_from_json(json, &heard), 0);
+	assert_int_equal(postgres_clearance_from_json(json, &heard), 0);
 	assert_true(heard.go_on && !heard.old && heard.chosen == UINT32_MAX);
 	assert_string_equal(heard.theirs[1], "fd00::2");
 	json_decref(json);

@@ -33,7 +33,7 @@ int program_find(const char *name, char ret[PATH_MAX])
 static union {
 	uint8_t kind;
 	struct volume_settings settings;
-	struct volume_leave leave;
+	struct volume_clearance clearance;
 	struct volume_order order;
 	struct volume_pair pair;
 } got;
