@@ -156,7 +156,7 @@ bool manager_gone(struct manager *m, const struct ctl_call *call)
 		a->unwanted = !a->order;
 		if (a->unwanted && (a->line < 0 || a->taken)) {
 			forget(a);
-			m->again_at = HA_TIME_ZERO; /* it is the turn of another one */
+			m->again_at = clock_boot(); /* it is the turn of another one */
 		}
 		return true;
 	}
