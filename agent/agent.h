@@ -67,7 +67,6 @@ struct agent {
 	struct own_watchdog watchdog;
 	struct power power;
 	struct channel_process *channel;
-	struct reach *reach;
 	struct arbiters *arbiters;
 	struct disk_link *disk;
 	struct volumes *volumes;

@@ -11,7 +11,6 @@
 #include "agent/apply/apply.h"
 #include "agent/peers/arbiter.h"
 #include "agent/peers/channel.h"
-#include "agent/peers/reach.h"
 #include "agent/peers/sites.h"
 #include "agent/peers/disk_link.h"
 #include "agent/peers/etcd.h"
@@ -233,7 +232,6 @@ static void serve_timers(struct agent *agent, ha_time now)
 	arbiters_dispatch(agent->arbiters, now);
 	kernel_dispatch(&agent->kernel, now);
 	channel_dispatch(agent->channel, now);
-	reach_dispatch(agent->reach, now);
 	sites_dispatch(agent->sites, now);
 	etcd_link_dispatch(agent->etcd, now);
 	disk_link_dispatch(agent->disk, now);
@@ -266,7 +264,6 @@ static ha_time others_deadline(const struct agent *agent)
 	t = ha_time_min(t, power_deadline(&agent->power));
 	t = ha_time_min(t, monitor_deadline(agent->monitors));
 	t = ha_time_min(t, channel_deadline(agent->channel));
-	t = ha_time_min(t, reach_deadline(agent->reach));
 	t = ha_time_min(t, sites_deadline(agent->sites));
 	t = ha_time_min(t, etcd_link_deadline(agent->etcd));
 	t = ha_time_min(t, disk_link_deadline(agent->disk));

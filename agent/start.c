@@ -4,7 +4,6 @@
 #include "agent/apply/apply.h"
 #include "agent/peers/arbiter.h"
 #include "agent/peers/channel.h"
-#include "agent/peers/reach.h"
 #include "agent/peers/sites.h"
 #include "agent/peers/disk_link.h"
 #include "agent/peers/etcd.h"
@@ -178,8 +177,6 @@ static int open_heartbeat(struct agent *agent)
 	if (r >= 0)
 		r = channel_new(&agent->host, &lan->keys, &agent->channel);
 	if (r >= 0)
-		r = reach_new(&agent->host, &agent->reach);
-	if (r >= 0)
 		r = sites_new(&agent->host, &lan->keys, &agent->sites);
 	if (r >= 0)
 		r = etcd_link_new(&agent->host, agent->sites, &agent->etcd);
@@ -241,7 +238,6 @@ static int start_api(struct agent *agent)
 		.fencing = agent->fencing,
 		.lan = agent->lan,
 		.arbiters = agent->arbiters,
-		.reach = agent->reach,
 		.disk = agent->disk,
 		.monitors = agent->monitors,
 		.volumes = agent->volumes,
@@ -533,7 +529,6 @@ struct agent *agent_free(struct agent *agent)
 	ctl_stop(&agent->api);
 	agent->monitors = monitor_free(agent->monitors);
 	agent->fencing = fencing_free(agent->fencing);
-	agent->reach = reach_free(agent->reach);
 	agent->channel = channel_free(agent->channel);
 	agent->sites = sites_free(agent->sites);
 	agent->etcd = etcd_link_free(agent->etcd);

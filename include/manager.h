@@ -32,6 +32,7 @@ enum lane {
 	LANE_CHANGE, /* of the configuration, one at a time */
 	LANE_STEPS,  /* at the copies of a volume, likewise */
 	LANE_ROUND,  /* of what the cluster does by itself */
+	LANE_REACH,  /* the ways of commands to the other nodes are tried */
 	LANE_ASIDE,  /* waits for the cluster or for its client, without a limit */
 	LANE_COUNT_
 };
@@ -68,6 +69,7 @@ enum word_kind {
 	WORD_ENDS,    /* that was all of the reply */
 	WORD_VERDICT, /* `text` is for `systemctl status`; `number`: not 0 unless all is well */
 	WORD_GROWN,   /* the volume `id` has `number` bytes now */
+	WORD_REACH,   /* `text`: why commands do not reach the node `id`, or "" */
 	/* holdfastd answers these with a uint64_t, when the board is up to date */
 	WORD_LOOK,
 	WORD_TURN,	 /* answered when it is its turn in the lane `number` */

@@ -48,6 +48,7 @@ static const struct {
 	{"site-complete", .answer = site_complete},
 	/* of holdfastd */
 	{"round", .answer = make_round},
+	{"reach", .answer = try_reach},
 	{"volume-keep", .answer = volume_keep},
 	{"volume-back", .edit = volume_is_back},
 	{"site-seal", .edit = site_seal_anew},

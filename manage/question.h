@@ -122,6 +122,9 @@ enum fence_check fence_check_now(const struct question *q, uint8_t target,
 question_fn answer_volume_list, answer_snapshots;
 status_row status_volume, status_database;
 
+/* reach.c */
+question_fn try_reach;
+
 /* command.c, events.c, settings.c, explain.c */
 question_fn answer_command, answer_events, answer_config, answer_settings;
 question_fn answer_explain, answer_failovers;

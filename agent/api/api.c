@@ -3,6 +3,7 @@
 #include "agent/api/script.h"
 
 #include "report/names.h"
+#include "util/clock.h"
 #include "util/log.h"
 
 #include <errno.h>
@@ -11,9 +12,11 @@
 
 #define METHOD(name) "io.holdfast.Agent." name
 
-#define ROUND_US      (500 * USEC_PER_MSEC) /* while jobs run, or copies move */
-#define ROUND_CALM_US (10 * USEC_PER_SEC)
-#define ROUND_WELL_US (60 * USEC_PER_SEC)
+#define ROUND_US       (500 * USEC_PER_MSEC) /* while jobs run, or copies move */
+#define ROUND_CALM_US  (10 * USEC_PER_SEC)
+#define ROUND_WELL_US  (60 * USEC_PER_SEC)
+#define REACH_FIRST_US (5 * USEC_PER_SEC)
+#define REACH_US       (30 * USEC_PER_SEC)
 
 /* ---- methods that the manager answers (manage/question.c) ---- */
 
@@ -215,6 +218,7 @@ int ctl_start(struct api *api)
 
 	for (size_t i = 0; i < CTL_ACCESS_COUNT_; i++)
 		config.group[i] = api->host->config->access_group[i];
+	api->reach_at = ha_time_add(clock_boot(), REACH_FIRST_US);
 	r = board_open(api);
 	if (r >= 0)
 		r = manager_new(api, &api->manager);
@@ -258,11 +262,20 @@ static void begin_round(struct api *api, ha_time now)
 	uint64_t since_us = ha_time_since(now, api->round_at);
 	uint64_t us = since_us < ROUND_US ? 0 : round_us(api);
 
-	if (!us || since_us < us || manager_is_in_round(api->manager))
+	if (!us || since_us < us || manager_works_in(api->manager, LANE_ROUND))
 		return;
 	api->round_at = now;
 	api->round_news = api->board->signs.news;
 	manager_ask(api->manager, NULL, &(struct asking){.method = "round", .lane = LANE_ROUND},
+		    NULL);
+}
+
+static void begin_reach(struct api *api, ha_time now)
+{
+	if (!ha_time_reached(api->reach_at, now) || manager_works_in(api->manager, LANE_REACH))
+		return;
+	api->reach_at = ha_time_add(now, REACH_US);
+	manager_ask(api->manager, NULL, &(struct asking){.method = "reach", .lane = LANE_REACH},
 		    NULL);
 }
 
@@ -273,6 +286,7 @@ void api_progress(struct api *api, ha_time now)
 	pairs_progress(api, now);
 	active_progress(api, now);
 	begin_round(api, now);
+	begin_reach(api, now);
 	manager_dispatch(api->manager, now);
 }
 

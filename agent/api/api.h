@@ -15,7 +15,6 @@
 #include "agent/peers/arbiter.h"
 #include "agent/peers/databases.h"
 #include "agent/peers/disk_link.h"
-#include "agent/peers/reach.h"
 #include "agent/peers/etcd.h"
 #include "agent/peers/sites.h"
 #include "agent/peers/volumes.h"
@@ -39,7 +38,6 @@ struct api {
 	/* who is asked */
 	struct apply *apply;
 	const struct arbiters *arbiters;
-	const struct reach *reach;
 	const struct disk_link *disk; /* NULL: none is configured */
 	struct fencing *fencing;
 	struct hb_lan *lan;
@@ -88,6 +86,7 @@ struct api {
 	ha_time round_at;		   /* of the last round, */
 	uint64_t round_news;		   /* and the board's news then */
 	bool well;			   /* by its verdict */
+	ha_time reach_at;		   /* when the ways of commands are tried next */
 };
 
 /* Listens. -EADDRINUSE: another agent runs on this node. */

@@ -264,7 +264,6 @@ static void write_nodes(const struct api *api, ha_time now, struct board *b)
 	const struct fence_device *device;
 
 	for (uint8_t n = 0; n < config->n_nodes; n++) {
-		COPY_TEXT(b->nodes[n].no_commands, reach_problem(api->reach, n));
 		b->nodes[n].off_disk =
 			api->off_disk_since[n].us && ha_time_since(now, api->off_disk_since[n]) >=
 							     config->quorum_disk.timeout_us;
@@ -280,6 +279,13 @@ static void write_nodes(const struct api *api, ha_time now, struct board *b)
 		add_count(&b->refused, hb_refusal_to_string(r), hb_lan_refused(api->lan, r));
 	COPY_TEXT(b->disk_problem, disk_link_problem(api->disk));
 	write_links(api, now, b);
+}
+
+void board_note_reach(struct board *board, uint8_t node, const char *why)
+{
+	count_on(&board->signs.board_count);
+	COPY_TEXT(board->nodes[node].no_commands, why);
+	count_on(&board->signs.board_count);
 }
 
 void board_watch_disk(struct api *api, ha_time now)

@@ -34,7 +34,7 @@ void manager_ask(struct manager *manager, struct ctl_call *call, const struct as
 void manager_order(struct manager *manager, const char *order, uint32_t id, json_t *parameters);
 /* An order that changes the configuration is in hand. */
 bool manager_is_changing(const struct manager *manager);
-bool manager_is_in_round(const struct manager *manager);
+bool manager_works_in(const struct manager *manager, enum lane lane);
 /* The client has gone. False: it waits for none of these. So are all others of this name. */
 bool manager_gone(struct manager *manager, const struct ctl_call *call);
 
@@ -46,6 +46,8 @@ void board_close(struct api *api);
 void board_write(struct api *api, bool changing);
 bool board_is_in_turn(const struct board *board);
 void board_config_changed(struct api *api);
+/* `why` commands do not reach the node; "": they do. */
+void board_note_reach(struct board *board, uint8_t node, const char *why);
 
 void jobs_heard(struct api *api, const struct event *event, const struct event_record *record);
 /* Returns the number of the job. */

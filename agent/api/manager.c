@@ -38,7 +38,7 @@ static const struct {
 	[LANE_ADMIN] = {4, SILENCE_US},		 [LANE_SHORT] = {4, SILENCE_US},
 	[LANE_LONG] = {4, SILENCE_US},		 [LANE_ORDER] = {0, SILENCE_US},
 	[LANE_CHANGE] = {1, 200 * USEC_PER_SEC}, [LANE_STEPS] = {1, 60 * USEC_PER_SEC},
-	[LANE_ROUND] = {1, SILENCE_US},
+	[LANE_ROUND] = {1, SILENCE_US},		 [LANE_REACH] = {1, 250 * USEC_PER_SEC},
 };
 
 struct asked {
@@ -197,6 +197,9 @@ static void take_word(struct asked *a, const struct word *word)
 		break;
 	case WORD_GROWN:
 		jobs_say_grown(api, word->id, word->number);
+		break;
+	case WORD_REACH:
+		board_note_reach(api->board, (uint8_t)(word->id % NODES_MAX), word->text);
 		break;
 	case WORD_LOOK:
 		answer(a, 0);
@@ -401,12 +404,12 @@ bool manager_is_changing(const struct manager *m)
 	return false;
 }
 
-bool manager_is_in_round(const struct manager *m)
+bool manager_works_in(const struct manager *m, enum lane lane)
 {
 	const struct asked *a;
 
 	TAILQ_FOREACH(a, &m->asked, others)
-	if (a->lane == LANE_ROUND)
+	if (a->lane == lane)
 		return true;
 	return false;
 }

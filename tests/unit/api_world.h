@@ -32,7 +32,6 @@ static inline void api_begin(struct host *host)
 	api = (struct api){.host = host,
 			   .apply = idle,
 			   .arbiters = idle,
-			   .reach = idle,
 			   .fencing = idle,
 			   .lan = idle,
 			   .monitors = idle,
