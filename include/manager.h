@@ -12,6 +12,7 @@
  */
 
 #include "include/event.h"
+#include "include/site.h"
 
 #define MANAGER_PROGRAM "holdfast-manager"
 
@@ -40,11 +41,10 @@ enum lane {
 /* A command for the core, and what came of it. */
 struct command {
 	struct request;
-	uint8_t code;	/* enum answer_code */
-	uint8_t from;	/* where its group was */
-	bool wait;	/* its client wants to know how it ends */
-	bool entered;	/* the core has seen it; else holdfastd has refused it at once */
-	bool under_way; /* with ANSWER_BUSY: an operation on its object has not ended */
+	uint8_t code; /* enum answer_code */
+	uint8_t from; /* where its group was */
+	bool wait;    /* its client wants to know how it ends */
+	bool entered; /* the core has seen it; else holdfastd has refused it at once */
 };
 
 struct asking {
@@ -70,6 +70,7 @@ enum word_kind {
 	WORD_VERDICT, /* `text` is for `systemctl status`; `number`: not 0 unless all is well */
 	WORD_GROWN,   /* the volume `id` has `number` bytes now */
 	WORD_REACH,   /* `text`: why commands do not reach the node `id`, or "" */
+	WORD_CHECKED, /* the last one: holdfastd is to go on with the call, by `number` or `key` */
 	/* holdfastd answers these with a uint64_t, when the board is up to date */
 	WORD_LOOK,
 	WORD_TURN,	 /* answered when it is its turn in the lane `number` */
@@ -84,6 +85,7 @@ struct word {
 	uint32_t id;
 	uint64_t number;
 	char text[256];
+	struct site_key key;
 };
 
 #endif

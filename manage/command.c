@@ -138,9 +138,6 @@ static _Noreturn void refuse_busy(const struct question *q, const struct command
 	/* if it has not reached the core, the other one is of this node */
 	const char *node = c->entered ? rival(q, c) : names_node(q->config, q->self);
 
-	if (c->under_way)
-		refuse(answer_code_to_string(ANSWER_BUSY), "%s: another operation is under way",
-		       name);
 	check_permit(q, c, name);
 	refuse(answer_code_to_string(ANSWER_BUSY),
 	       "%s: another command, given %s%s%sat the same moment, came first. To replace it, "
@@ -407,4 +404,21 @@ json_t *answer_command(struct question *q)
 		refuse(answer_code_to_string((enum answer_code)command->code),
 		       "command not confirmed, and " CHANGED);
 	refuse_command(q, command, name_object(q->config, command));
+}
+
+/* ---- before a command with `idle` is entered ---- */
+
+json_t *check_idle(struct question *q)
+{
+	const struct command *c = &q->command;
+	struct word word = {0};
+
+	if (is_outdated(q))
+		hand_back(word);
+	if (command_is_under_way(q->config, q->core, c, q->now))
+		refuse(answer_code_to_string(ANSWER_BUSY), "%s: another operation is under way",
+		       name_object(q->config, c));
+	if (c->kind != REQUEST_CLUSTER_START) /* a stopped cluster knows no newest order */
+		word.number = core_newest(q->core, (const struct request *)c);
+	hand_back(word);
 }

@@ -68,6 +68,13 @@ void take_turn(enum lane lane)
 	own.aside = lane == LANE_ASIDE;
 }
 
+void hand_back(struct word word)
+{
+	word.kind = WORD_CHECKED;
+	(void)line_say(word);
+	_exit(EXIT_SUCCESS);
+}
+
 uint64_t job_begin(uint8_t kind, const char *object, uint32_t id, uint64_t value)
 {
 	struct word word = {.kind = WORD_JOB_BEGINS, .job = kind, .id = id, .number = value};

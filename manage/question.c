@@ -42,6 +42,8 @@ static const struct {
 	{"AccountList", .answer = answer_account_list},
 	{"AccountAdd", .answer = account_add},
 	{"AccountRemove", .answer = account_remove},
+	/* of clients, before holdfastd does its part */
+	{"idle", .answer = check_idle},
 	/* of clients, when holdfastd has done its part */
 	{"command", .answer = answer_command},
 	{"site-offer", .answer = site_offer},

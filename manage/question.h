@@ -74,6 +74,8 @@ void line_begin(int line, int client);
 uint64_t line_say(struct word word);
 /* Waits for its turn in another lane. */
 void take_turn(enum lane lane);
+/* There is no reason to refuse: holdfastd goes on with the call, by what `word` says. */
+_Noreturn void hand_back(struct word word);
 /* Begins a job (docs/volumes.md, H1), and returns its number. A refusal is its end from now on. */
 uint64_t job_begin(uint8_t kind, const char *object, uint32_t id, uint64_t value);
 /* `why` it has failed; "": it has succeeded. */
@@ -126,7 +128,7 @@ status_row status_volume, status_database;
 question_fn try_reach;
 
 /* command.c, events.c, settings.c, explain.c */
-question_fn answer_command, answer_events, answer_config, answer_settings;
+question_fn check_idle, answer_command, answer_events, answer_config, answer_settings;
 question_fn answer_explain, answer_failovers;
 
 #endif

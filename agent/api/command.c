@@ -247,12 +247,13 @@ static bool runs_there(struct api *api, struct ctl_call *call, struct command *c
 
 /* ---- the methods ---- */
 
-void ctl_command(struct ctl_call *call, json_t *parameters, void *userdata)
+static manager_checked_fn on_idle;
+
+/* `checked`: what the manager says of a command with `idle`; NULL: it has not been asked. */
+static void take_command(struct api *api, struct ctl_call *call, json_t *parameters,
+			 const struct word *checked)
 {
-	struct api *api = userdata;
-	const struct host *host = api->host;
 	struct command command = {.kind = command_kind(ctl_call_method(call)), .target = NODE_NONE};
-	ha_time now = clock_boot();
 	bool idle, force, trial, permit;
 
 	if (!ctl_get_flag(call, parameters, "wait", &command.wait) ||
@@ -269,16 +270,17 @@ void ctl_command(struct ctl_call *call, json_t *parameters, void *userdata)
 		return;
 	if (command.kind >= REQUEST_NODE_STOP && command.kind <= REQUEST_NODE_REBOOT)
 		command.force = force;
-	command.under_way = idle && command_is_under_way(host->config, host->core, &command, now);
-	if (command.under_way) {
-		refuse(api, call, command, ANSWER_BUSY);
+	if (idle && !checked) {
+		manager_check(
+			api->manager, call,
+			&(struct asking){.method = "idle", .lane = LANE_ORDER, .command = command},
+			parameters, on_idle);
 		return;
 	}
-	if (command.kind == REQUEST_GROUP_STOP && !runs_there(api, call, &command, now))
+	if (command.kind == REQUEST_GROUP_STOP && !runs_there(api, call, &command, clock_boot()))
 		return;
-	/* `idle`: refused too if another order overtakes it; a stopped cluster knows no newest. */
-	if (idle && command.kind != REQUEST_CLUSTER_START)
-		command.value = core_newest(host->core, (const struct request *)&command);
+	if (idle) /* refused too if another order overtakes it */
+		command.value = checked->number;
 	if (permit && (command.kind == REQUEST_NODE_STOP || command.kind == REQUEST_NODE_START))
 		command.value = VALUE_PERMIT;
 	trials_ended(api, &command);
@@ -286,6 +288,18 @@ void ctl_command(struct ctl_call *call, json_t *parameters, void *userdata)
 		trial_enter(api, call, &command);
 	else
 		command_enter(api, call, command);
+}
+
+/* Without a manager the command takes effect as one without `idle`. */
+static void on_idle(struct api *api, struct ctl_call *call, json_t *parameters,
+		    const struct word *word)
+{
+	take_command(api, call, parameters, word ?: &(struct word){0});
+}
+
+void ctl_command(struct ctl_call *call, json_t *parameters, void *userdata)
+{
+	take_command(userdata, call, parameters, NULL);
 }
 
 /* Ratio 1 restores, whatever was set. */

@@ -50,6 +50,8 @@ struct asked {
 	bool unwanted;	       /* its client has gone; it only shows whether the manager hangs */
 	bool waits;	       /* for its turn in `lane` */
 	uint8_t first_lane, tries;
+	manager_checked_fn *go_on; /* NULL: the manager replies */
+	bool unchecked;		   /* it goes on without the manager, in the next turn */
 
 	/* of its process */
 	int line; /* -1: there is none */
@@ -99,11 +101,34 @@ static void forget(struct asked *a)
 	free(a);
 }
 
+/* This may step the core, and so end other questions too. */
+static void take_back(struct asked *a, const struct word *word)
+{
+	json_t *parameters = json_loads(a->parameters, 0, NULL);
+	manager_checked_fn *go_on = a->go_on;
+	struct api *api = a->manager->api;
+	struct ctl_call *call = a->call;
+
+	forget(a);
+	if (call && parameters)
+		go_on(api, call, parameters, word);
+	else if (call)
+		ctl_reply_checked(call, NULL);
+	json_decref(parameters);
+}
+
 /* Tells the client what can be told without the manager. */
 static void give_up(struct asked *a)
 {
 	const struct host *host = a->manager->api->host;
 
+	if (a->go_on && a->command.kind && !a->replying) {
+		hang_up(a);
+		a->unchecked = true;
+		a->waits = false;
+		a->due = HA_TIME_ZERO;
+		return;
+	}
 	if (a->call && a->replying)
 		ctl_replied(a->call, false);
 	else if (a->call && a->command.kind)
@@ -221,6 +246,7 @@ static void take_word(struct asked *a, const struct word *word)
 		if (ha_time_since(clock_boot(), a->sent_at) < TAKE_US / 2)
 			a->manager->take_us = TAKE_US;
 		break;
+	case WORD_CHECKED:
 	default:
 		break;
 	}
@@ -239,6 +265,11 @@ static bool listen_to(struct asked *a)
 		a->overdue = false;
 		if (a->unwanted)
 			break;
+		if (word.kind == WORD_CHECKED && a->go_on) {
+			take_back(a, &word);
+			explicit_bzero(&word, sizeof word);
+			return false;
+		}
 		take_word(a, &word);
 		expect_word(a);
 	}
@@ -361,6 +392,10 @@ void manager_dispatch(struct manager *m, ha_time now)
 	companion_dispatch(&m->process, now);
 	for (a = TAILQ_FIRST(&m->asked); a; a = next) {
 		next = TAILQ_NEXT(a, others);
+		if (a->unchecked) {
+			take_back(a, NULL);
+			continue;
+		}
 		/* it may be this agent that has not listened */
 		if (!ha_time_reached(a->due, now) || !listen_to(a) || !ha_time_reached(a->due, now))
 			continue;
@@ -429,26 +464,21 @@ static void say_who(const struct host *host, const struct ctl_call *call, struct
 	asking->admin = ctl_call_access(call) >= CTL_ACCESS_ADMIN;
 }
 
-/* As text they may be several times as long as what a client has sent. NULL: there is no memory. */
-static char *print_parameters(json_t *parameters)
+void manager_check(struct manager *m, struct ctl_call *call, const struct asking *asking,
+		   json_t *parameters, manager_checked_fn *go_on)
 {
-	char *text = parameters ? json_dumps(parameters, JSON_COMPACT) : strdup("{}");
-
-	json_decref(parameters);
-	return text;
-}
-
-void manager_ask(struct manager *m, struct ctl_call *call, const struct asking *asking,
-		 json_t *parameters)
-{
-	_cleanup_free_ char *text = print_parameters(parameters);
+	/* As text they may be several times as long as what a client has sent. */
+	_cleanup_free_ char *text =
+		parameters ? json_dumps(parameters, JSON_COMPACT) : strdup("{}");
 	bool order = asking->lane == LANE_ORDER && !asking->command.kind;
 	bool fits = text && strlen(text) <= CTL_MESSAGE_MAX;
 	bool room = fits && m->program[0] && (!order || !call || count_orders(m) < ORDERS_MAX);
 	struct asked *a = room ? calloc(1, sizeof *a) : NULL;
 
 	if (!a) {
-		if (call && asking->command.kind)
+		if (go_on && asking->command.kind)
+			go_on(m->api, call, parameters, NULL);
+		else if (call && asking->command.kind)
 			command_reply_alone(call, &asking->command);
 		else if (call && !m->program[0])
 			ctl_refuse(call, "failed", MANAGER_PROGRAM " is not installed");
@@ -465,6 +495,7 @@ void manager_ask(struct manager *m, struct ctl_call *call, const struct asking *
 			    .order = order,
 			    .waits = true,
 			    .first_lane = asking->lane,
+			    .go_on = go_on,
 			    .line = -1,
 			    .due = HA_TIME_NEVER};
 	*(struct asking *)a = *asking;
@@ -473,6 +504,13 @@ void manager_ask(struct manager *m, struct ctl_call *call, const struct asking *
 	TAILQ_INSERT_TAIL(&m->asked, a, others);
 	if (!board_is_in_turn(m->api->board)) /* else at the end of the turn */
 		give_turns(m);
+}
+
+void manager_ask(struct manager *m, struct ctl_call *call, const struct asking *asking,
+		 json_t *parameters)
+{
+	manager_check(m, call, asking, parameters, NULL);
+	json_decref(parameters);
 }
 
 void manager_order(struct manager *m, const char *order, uint32_t id, json_t *parameters)
@@ -520,7 +558,7 @@ static void on_ended(void *userdata, uint64_t pause_us, const char *why)
 	}
 	for (a = TAILQ_FIRST(&m->asked); a && !m->ready; a = next) { /* it cannot be started */
 		next = TAILQ_NEXT(a, others);
-		if (a->line < 0)
+		if (a->line < 0 && !a->unchecked)
 			ask_again(a);
 	}
 }

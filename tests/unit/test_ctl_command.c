@@ -28,9 +28,11 @@ static struct {
 	jmp_buf end;
 	unsigned int waits;	 /* times that it has waited for the cluster */
 	void (*meanwhile)(void); /* happens during the fifth of them */
+	struct word checked;
 } process;
+enum { REFUSED = 1, HANDED_BACK };
 
-void manager_ask(struct manager *, struct ctl_call *asker, const struct asking *asking, json_t *)
+static void ask(struct ctl_call *asker, const struct asking *asking, question_fn *answer)
 {
 	process.call = asker;
 	process.waits = 0;
@@ -38,8 +40,30 @@ void manager_ask(struct manager *, struct ctl_call *asker, const struct asking *
 	q.more = asker->more;
 	q.config_number = api.board->signs.config_number;
 	look(&q);
+	ctl_reply(process.call, answer(&q));
+}
+
+void manager_ask(struct manager *, struct ctl_call *asker, const struct asking *asking, json_t *)
+{
 	if (setjmp(process.end) == 0)
-		ctl_reply(process.call, answer_command(&q));
+		ask(asker, asking, answer_command);
+}
+
+void manager_check(struct manager *, struct ctl_call *asker, const struct asking *asking,
+		   json_t *parameters, manager_checked_fn *go_on)
+{
+	int end = setjmp(process.end);
+
+	if (end == 0)
+		ask(asker, asking, check_idle);
+	else if (end == HANDED_BACK)
+		go_on(&api, asker, parameters, &process.checked);
+}
+
+void hand_back(struct word word)
+{
+	process.checked = word;
+	longjmp(process.end, HANDED_BACK);
 }
 
 void look_later(struct question *question)
@@ -69,7 +93,7 @@ void refuse(const char *answer, const char *format, ...)
 	(void)vsnprintf(message, sizeof message, format, args);
 	va_end(args);
 	ctl_refuse(process.call, answer, "%s", message);
-	longjmp(process.end, 1);
+	longjmp(process.end, REFUSED);
 }
 
 /* ---- entry and answers ---- */

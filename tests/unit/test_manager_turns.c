@@ -326,6 +326,37 @@ TEST(too_many_orders, begin, end)
 
 /* ---- a process that ends ---- */
 
+static int64_t found; /* by the manager; -1: there was none */
+
+static void go_on(struct api *, struct ctl_call *by, json_t *parameters, const struct word *word)
+{
+	found = word ? (int64_t)word->number : -1;
+	ctl_reply(by, json_incref(parameters));
+}
+
+/* A command that is only checked there comes back, also if all processes for it fail. */
+TEST(handed_back, begin, end)
+{
+	const struct asking asking = {.lane = LANE_ORDER, .command.kind = REQUEST_GROUP_STOP};
+	struct process p;
+
+	manager_check(api.manager, &call, &asking, NULL, go_on);
+	p = take(0);
+	say(&p, WORD_CHECKED, 7);
+	assert_true(call.ended && found == 7 && is_hung_up(&p));
+	call = (struct ctl_call){0};
+	manager_check(api.manager, &call, &asking, NULL, go_on);
+	for (unsigned int i = 0; i < TRIES; i++) {
+		dies(take(0));
+		if (program.told_to_end) {
+			manager_ends();
+			manager_starts();
+		}
+	}
+	turn_after(0);
+	assert_true(call.ended && !call.error && found == -1);
+}
+
 /* If it has done nothing, the question is asked again; but not for ever. */
 TEST(asked_again, begin, end)
 {
