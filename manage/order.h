@@ -105,7 +105,7 @@ struct steps snapshot_steps_back(const struct question *q, uint8_t volume, const
 
 /* ---- sites.c, pairs.c, accounts.c ---- */
 
-question_fn site_offer, site_complete, site_unpair, answer_site_list;
+question_fn site_offer, site_check_key, site_refused, site_complete, site_unpair, answer_site_list;
 order_edit site_seal_anew, site_update;
 
 question_fn pair_start, pair_complete, pair_modify, pair_switch, pair_remove;

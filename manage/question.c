@@ -44,9 +44,11 @@ static const struct {
 	{"AccountRemove", .answer = account_remove},
 	/* of clients, before holdfastd does its part */
 	{"idle", .answer = check_idle},
+	{"site-key", .answer = site_check_key},
 	/* of clients, when holdfastd has done its part */
 	{"command", .answer = answer_command},
 	{"site-offer", .answer = site_offer},
+	{"site-refused", .answer = site_refused},
 	{"site-complete", .answer = site_complete},
 	/* of holdfastd */
 	{"round", .answer = make_round},

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Other clusters, as they are written into the configuration and shown (docs/volumes.md, Y1). What
- * needs the cluster key is done before, in agent/api/site.c. */
+ * needs the cluster key, or the other site, is done in agent/api/site.c. */
 #include "manage/order.h"
 
 #include "util/clock.h"
 #include "util/hex.h"
 #include "util/parse.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -119,6 +120,32 @@ void site_seal_anew(struct order *order, struct config *config)
 
 /* ---- SiteStart, SiteComplete, SiteRemove ---- */
 
+/* A paired site can write to volumes that are used here, and so become root. */
+static void check_right(const struct question *q)
+{
+	if (!q->admin && !q->config->site.operators_pair)
+		refuse("not-ready",
+		       "only an administrator may pair sites, because a paired site can become root "
+		       "here. As root: holdfast site pair. To let operators and storage clients do "
+		       "it, set accept_pairing_by_operators = true in the section site of "
+		       "holdfast.conf");
+}
+
+/* This cluster has an address for sites, and room for one more. */
+static void check_room(const struct config *config)
+{
+	unsigned int n = 0;
+
+	if (!config->site.address)
+		refuse("not-ready",
+		       "this cluster has no address for other sites. Add to holdfast.conf, and "
+		       "apply it: site = { address = \"ADDRESS\"; };");
+	for (uint8_t i = 0; i < config->n_sites; i++)
+		n += site_is_valid(&config->sites[i], clock_wall_us());
+	if (n == SITES_MAX)
+		refuse_as("TooMany", json_pack("{s:i}", "limit", SITES_MAX));
+}
+
 /* The site is there from now on, and waits for who has the key. */
 static void offer(struct order *order, struct config *config)
 {
@@ -142,8 +169,56 @@ json_t *site_offer(struct question *q)
 {
 	struct order order = {0};
 
+	check_right(q);
+	check_room(q->config);
+	(void)json_object_set_new(q->parameters, "uuid", json_string(order_new_uuid()));
 	order_carry_out(q, &order, offer);
 	return json_pack("{s:O, s:I}", "key", given(q, "key"), "id", (json_int_t)order.id);
+}
+
+static _Noreturn void refuse_key(const char *reason)
+{
+	refuse_as("KeyRefused", json_pack("{s:s}", "reason", reason));
+}
+
+/* As far as that can be known here. Then holdfastd shows the key to the other site. */
+json_t *site_check_key(struct question *q)
+{
+	const struct config *config = q->config;
+	const char *text = needed_text(q, "key");
+	struct word word = {0};
+	int r;
+
+	check_right(q);
+	r = site_key_parse(text, &word.key);
+	if (r < 0)
+		refuse_key(r == -EBADMSG ? "other" : "damaged");
+	if (config->managed.uuid && strcmp(word.key.cluster, config->managed.uuid) == 0)
+		refuse_key("own");
+	for (uint8_t i = 0; i < config->n_sites; i++)
+		if (strcmp(config->sites[i].uuid, word.key.uuid) == 0)
+			refuse_key("used");
+	for (uint8_t i = 0; i < config->n_sites; i++)
+		if (strcmp(config->sites[i].cluster_uuid ?: "", word.key.cluster) == 0)
+			refuse("exists", "this cluster is paired with %s already",
+			       config->sites[i].name);
+	check_room(config);
+	hand_back(word);
+}
+
+/* The other site has not taken the key. */
+json_t *site_refused(struct question *q)
+{
+	const json_t *talk = given(q, "talk");
+	const json_t *answer = field_object(field_object(talk, "heard"), "parameters");
+	const char *error = field_string(talk, "error");
+
+	if (field_bool(talk, "unknown"))
+		refuse_key("used");
+	if (*field_string(answer, "reason"))
+		refuse_key(field_string(answer, "reason"));
+	refuse("target-down", "cannot reach the other site at %s: %s", needed_text(q, "address"),
+	       *error ? error : "it refuses");
 }
 
 /* The site is paired: here at once, and there with the first word of this cluster. */

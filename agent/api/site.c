@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Other clusters (docs/volumes.md, Y1): the part of pairing that needs the cluster key or the
- * connection with them, and whether each is heard. The manager writes them into the configuration
- * (manage/sites.c). */
+ * connection with them, and whether each is heard. The manager says who may pair, checks keys, and
+ * writes sites into the configuration (manage/sites.c). */
 #include "agent/api/internal.h"
 
 #include "util/clock.h"
@@ -46,124 +46,54 @@ static void go_on(struct api *api, struct ctl_call *call, const char *order, jso
 	manager_ask(api->manager, call, &asking, parameters);
 }
 
-/* This cluster has an address for sites, and room for one more. False: the call is answered. */
-static bool has_room(const struct config *config, struct ctl_call *call)
-{
-	unsigned int n = 0;
-
-	for (uint8_t i = 0; i < config->n_sites; i++)
-		n += site_is_valid(&config->sites[i], clock_wall_us());
-	if (!config->site.address)
-		ctl_refuse(call, "not-ready",
-			   "this cluster has no address for other sites. Add to holdfast.conf, and "
-			   "apply it: site = { address = \"ADDRESS\"; };");
-	else if (n == SITES_MAX)
-		ctl_reply_error(call, CTL_INTERFACE "TooMany",
-				json_pack("{s:i}", "limit", SITES_MAX));
-	return config->site.address && n < SITES_MAX;
-}
-
-/* A paired site can write to volumes that are used here, and so become root. False: the call has
- * been answered. */
-static bool may_pair(const struct config *config, struct ctl_call *call)
-{
-	if (ctl_call_access(call) == CTL_ACCESS_ADMIN || config->site.operators_pair)
-		return true;
-	ctl_refuse(call, "not-ready",
-		   "only an administrator may pair sites, because a paired site can become root "
-		   "here. As root: holdfast site pair. To let operators and storage clients do it, "
-		   "set accept_pairing_by_operators = true in the section site of holdfast.conf");
-	return false;
-}
-
 /* ---- SiteStart: a key ---- */
 
 void ctl_site_start(struct ctl_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
-	char uuid[SITE_UUID_SIZE], sealed[SITE_SEALED_SIZE], text[2 * SITE_SECRET_BYTES + 1];
-	uint8_t random[16 + SITE_SECRET_BYTES];
+	char sealed[SITE_SEALED_SIZE], text[2 * SITE_SECRET_BYTES + 1];
+	uint8_t seed[SITE_SECRET_BYTES];
 	json_t *p;
 
-	if (!may_pair(api->host->config, call) || !has_room(api->host->config, call))
-		return;
-	if (getrandom(random, sizeof random, 0) != sizeof random ||
-	    sites_seal(api->sites, random + 16, sealed) < 0) {
+	if (getrandom(seed, sizeof seed, 0) != sizeof seed ||
+	    sites_seal(api->sites, seed, sealed) < 0) {
 		ctl_refuse(call, "failed", "there are no random numbers");
 		return;
 	}
-	site_uuid(random, uuid);
-	hex_write(random + 16, SITE_SECRET_BYTES, text);
-	p = json_pack("{s:s, s:s, s:s, s:O*}", "uuid", uuid, "secret", sealed, "seed", text,
-		      "notes", json_object_get(parameters, "notes"));
-	explicit_bzero(random, sizeof random);
+	hex_write(seed, SITE_SECRET_BYTES, text);
+	p = json_pack("{s:s, s:s, s:O*}", "secret", sealed, "seed", text, "notes",
+		      json_object_get(parameters, "notes"));
+	explicit_bzero(seed, sizeof seed);
 	explicit_bzero(text, sizeof text);
 	go_on(api, call, "site-offer", p);
 }
 
 /* ---- SiteComplete: the key of another site ---- */
 
-static void refuse_key(struct ctl_call *call, const char *reason)
+static void use_key(struct api *api, struct ctl_call *call, json_t *parameters,
+		    const struct word *checked)
 {
-	ctl_reply_error(call, CTL_INTERFACE "KeyRefused", json_pack("{s:s}", "reason", reason));
-}
+	struct site_pairing *pairing = &api->site_pairing;
 
-/* What is wrong with the key, as far as it is known here; NULL: nothing. */
-static const char *check_key(const struct config *config, const char *text, struct site_key *key)
-{
-	int r = site_key_parse(text, key);
-
-	if (r < 0)
-		return r == -EBADMSG ? "other" : "damaged";
-	if (config->managed.uuid && strcmp(key->cluster, config->managed.uuid) == 0)
-		return "own";
-	for (uint8_t i = 0; i < config->n_sites; i++)
-		if (strcmp(config->sites[i].uuid, key->uuid) == 0)
-			return "used";
-	return NULL;
-}
-
-static const struct site_config *find_cluster(const struct config *config, const char *uuid)
-{
-	for (uint8_t i = 0; i < config->n_sites; i++)
-		if (config->sites[i].cluster_uuid &&
-		    strcmp(config->sites[i].cluster_uuid, uuid) == 0)
-			return &config->sites[i];
-	return NULL;
+	if (pairing->call) {
+		ctl_refuse(call, "busy",
+			   "another site is being paired on this node. Try again later");
+		return;
+	}
+	pairing->call = call;
+	pairing->key = checked->key;
+	pairing->notes = json_incref(json_object_get(parameters, "notes"));
+	pairing->until = ha_time_add(clock_boot(), PAIRING_US);
+	sites_use(api->sites, &pairing->key);
 }
 
 void ctl_site_complete(struct ctl_call *call, json_t *parameters, void *userdata)
 {
-	struct api *api = userdata;
-	const struct config *config = api->host->config;
-	const char *text = text_of(parameters, "key"), *wrong;
-	struct site_pairing *pairing = &api->site_pairing;
-	const struct site_config *same;
-	struct site_key key = {0};
+	const struct api *api = userdata;
 
-	if (!text) {
-		ctl_reply_invalid(call, "key");
-		return;
-	}
-	if (!may_pair(config, call))
-		return;
-	wrong = check_key(config, text, &key);
-	same = wrong ? NULL : find_cluster(config, key.cluster);
-	if (wrong) {
-		refuse_key(call, wrong);
-	} else if (same) {
-		ctl_refuse(call, "exists", "this cluster is paired with %s already", same->name);
-	} else if (pairing->call) {
-		ctl_refuse(call, "busy",
-			   "another site is being paired on this node. Try again later");
-	} else if (has_room(config, call)) {
-		pairing->call = call;
-		pairing->key = key;
-		pairing->notes = json_incref(json_object_get(parameters, "notes"));
-		pairing->until = ha_time_add(clock_boot(), PAIRING_US);
-		sites_use(api->sites, &key);
-	}
-	explicit_bzero(&key, sizeof key);
+	manager_check(api->manager, call,
+		      &(struct asking){.method = "site-key", .lane = LANE_ORDER}, parameters,
+		      use_key);
 }
 
 /* The call, which is to be answered; NULL: its client has gone. */
@@ -177,23 +107,13 @@ static struct ctl_call *end_pairing(struct api *api)
 	return call;
 }
 
+/* `parameters`: of PeerTalk, with what the other site has answered; NULL: it is silent. */
 static void give_up(struct api *api, const json_t *parameters)
 {
-	const json_t *reply = json_object_get(parameters, "heard");
-	const char *error = text_of(parameters, "error"), *reason;
-	char address[SITE_PLACE_SIZE];
-	struct ctl_call *call;
+	json_t *p = json_pack("{s:s, s:o*}", "address", api->site_pairing.key.address, "talk",
+			      json_deep_copy(parameters));
 
-	memcpy(address, api->site_pairing.key.address, sizeof address);
-	call = end_pairing(api);
-	reason = text_of(json_object_get(reply, "parameters"), "reason");
-	if (json_is_true(json_object_get(parameters, "unknown")))
-		refuse_key(call, "used");
-	else if (reason)
-		refuse_key(call, reason);
-	else
-		ctl_refuse(call, "target-down", "cannot reach the other site at %s: %s", address,
-			   error ? error : "it refuses");
+	go_on(api, end_pairing(api), "site-refused", p);
 }
 
 void site_answered(struct api *api, const json_t *parameters)
