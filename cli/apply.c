@@ -74,15 +74,15 @@ static void show_problems(const struct cli *cli, const struct transaction *t, co
 	}
 }
 
-static void show_plan(const struct cli *cli, const struct transaction *t)
+static void show_plan(const struct cli *cli, const struct transaction *t, const json_t *differences)
 {
-	bool differs = json_array_size(t->differences) > 0;
+	bool differs = json_array_size(differences) > 0;
 	FILE *out = cli->out;
 
 	if (cli->json)
 		return;
 	fputs(differs ? "  " : "", out);
-	text_put_names(out, t->differences, "\n  ");
+	text_put_names(out, differences, "\n  ");
 	fputs(differs ? "\n" : "", out);
 	if (json_array_size(t->affected)) {
 		fputs("groups that must be restarted: ", out);
@@ -169,7 +169,8 @@ static const char *outcome(const struct transaction *t, const struct party *part
 	return field_is(party->state, "hash", t->hash) ? "applied" : "behind";
 }
 
-static enum cli_exit report(struct cli *cli, const struct transaction *t, const char *said)
+static enum cli_exit report(struct cli *cli, const struct transaction *t, json_t *differences,
+			    const char *said)
 {
 	json_t *servers;
 
@@ -183,24 +184,37 @@ static enum cli_exit report(struct cli *cli, const struct transaction *t, const 
 							       "result", outcome(t, &t->of[i])));
 	return cli_print_json(cli, json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O}", "hash", t->hash,
 					     "applied", t->ordered, "servers", servers,
-					     "differences", t->differences, "affected", t->affected,
+					     "differences", differences, "affected", t->affected,
 					     "restart", t->restart, "problems", t->problems));
+}
+
+/* On the node that is asked. */
+static enum cli_exit find_differences(struct cli *cli, const struct transaction *t, json_t **ret)
+{
+	if (!field_is(t->status, "config_hash", t->hash))
+		return config_compare_prepared(cli, t->hash, ret);
+	*ret = json_array();
+	return CLI_OK;
 }
 
 static enum cli_exit apply(struct cli *cli, struct transaction *t, const struct cli_args *args)
 {
+	_cleanup_json_ json_t *differences = NULL;
 	int r = transaction_prepare(t);
 	enum cli_exit code;
 
 	show_problems(cli, t, args->arg[0]);
 	if (r < 0)
 		return fail(cli, t, r, args->arg[0]);
+	code = find_differences(cli, t, &differences);
+	if (code != CLI_OK)
+		return code;
 	if (transaction_is_needless(t))
-		return report(cli, t,
+		return report(cli, t, differences,
 			      "nothing to change: all nodes use this configuration already\n");
-	show_plan(cli, t);
+	show_plan(cli, t, differences);
 	if (cli_has(args, "dry-run"))
-		return report(cli, t, "");
+		return report(cli, t, differences, "");
 	r = transaction_check(t);
 	if (r < 0)
 		return fail(cli, t, r, args->arg[0]);
@@ -210,7 +224,8 @@ static enum cli_exit apply(struct cli *cli, struct transaction *t, const struct 
 	if (json_array_size(t->restart) == 0)
 		catch_signals(t);
 	r = transaction_commit(t);
-	return r < 0 ? fail(cli, t, r, args->arg[0]) : report(cli, t, "applied on all nodes\n");
+	return r < 0 ? fail(cli, t, r, args->arg[0])
+		     : report(cli, t, differences, "applied on all nodes\n");
 }
 
 static enum cli_exit apply_offline(struct cli *cli, const struct cli_args *args)

@@ -189,7 +189,7 @@ enum cli_exit cli_config_show(struct cli *cli, const struct cli_args *)
 
 /* ---- export ---- */
 
-static enum cli_exit get_parts(struct cli *cli, FILE *to)
+static enum cli_exit get_parts(struct cli *cli, const char *hash, FILE *to)
 {
 	size_t at = 0, total = 1;
 
@@ -197,7 +197,8 @@ static enum cli_exit get_parts(struct cli *cli, FILE *to)
 		_cleanup_json_ json_t *reply = NULL;
 		const char *text;
 		enum cli_exit code =
-			call_agent(cli, "ConfigGet", json_pack("{s:I}", "offset", (json_int_t)at),
+			call_agent(cli, "ConfigGet",
+				   json_pack("{s:s*, s:I}", "hash", hash, "offset", (json_int_t)at),
 				   CALL_TIMEOUT_US, &reply);
 
 		if (code != CLI_OK)
@@ -213,17 +214,23 @@ static enum cli_exit get_parts(struct cli *cli, FILE *to)
 	return CLI_OK;
 }
 
-enum cli_exit config_get_text(struct cli *cli, char **ret, size_t *ret_n)
+/* `hash` NULL: of what is in force. */
+static enum cli_exit get_text(struct cli *cli, const char *hash, char **ret, size_t *ret_n)
 {
 	FILE *to = open_memstream(ret, ret_n);
 	enum cli_exit code;
 
 	if (!to)
 		return cli_fail(cli, CLI_FAILED, "Error", "%s", strerror(errno));
-	code = get_parts(cli, to);
+	code = get_parts(cli, hash, to);
 	if (fclose(to) != 0 && code == CLI_OK)
 		code = cli_fail(cli, CLI_FAILED, "Error", "%s", strerror(errno));
 	return code;
+}
+
+enum cli_exit config_get_text(struct cli *cli, char **ret, size_t *ret_n)
+{
+	return get_text(cli, NULL, ret, ret_n);
 }
 
 enum cli_exit config_ask_changed(struct cli *cli, const char *word, const char *key,
@@ -309,22 +316,45 @@ static enum cli_exit get_resolved(struct cli *cli, const char *host, json_t **re
 	return call_agent(&other, "GetConfig", NULL, CALL_TIMEOUT_US, ret);
 }
 
+static enum cli_exit compare(struct cli *cli, const char *from, const char *to, json_t **ret_lines)
+{
+	char *argv[] = {(char *)TOOL, (char *)"diff", NULL};
+	_cleanup_json_ json_t *input = json_pack("{s:s, s:s}", "from", from, "to", to);
+	_cleanup_json_ json_t *answer = NULL;
+	enum cli_exit code = tool_ask(cli, argv, input, &answer);
+
+	if (code == CLI_OK)
+		*ret_lines = json_incref(json_object_get(answer, "differences"));
+	return code;
+}
+
+enum cli_exit config_compare_prepared(struct cli *cli, const char *hash, json_t **ret_lines)
+{
+	_cleanup_free_ char *from = NULL, *to = NULL;
+	_cleanup_json_ json_t *resolved = NULL;
+	struct cli quiet = call_quietly(cli);
+	enum cli_exit code;
+	size_t n = 0;
+
+	code = get_text(cli, hash, &to, &n);
+	if (code == CLI_OK && get_text(&quiet, NULL, &from, &n) != CLI_OK) /* it is not UTF-8 */
+		code = get_resolved(cli, cli->host, &resolved);
+	if (code != CLI_OK)
+		return code;
+	return compare(cli, resolved ? field_string(resolved, "text") : from, to, ret_lines);
+}
+
 static enum cli_exit compare_with(struct cli *cli, const char *name, const char *own,
 				  json_t *result)
 {
-	char *argv[] = {(char *)TOOL, (char *)"diff", NULL};
-	_cleanup_json_ json_t *theirs = NULL, *answer = NULL, *input = NULL;
+	_cleanup_json_ json_t *theirs = NULL, *lines = NULL;
 	enum cli_exit code = get_resolved(cli, name, &theirs);
-	const json_t *lines;
 
+	if (code == CLI_OK)
+		code = compare(cli, own, field_string(theirs, "text"), &lines);
 	if (code != CLI_OK)
 		return code;
-	input = json_pack("{s:s, s:s}", "from", own, "to", field_string(theirs, "text"));
-	code = tool_ask(cli, argv, input, &answer);
-	if (code != CLI_OK)
-		return code;
-	lines = field_array(answer, "differences");
-	(void)json_object_set_new(result, name, json_deep_copy(lines));
+	(void)json_object_set(result, name, lines);
 	for (size_t i = 0; !cli->json && i < json_array_size(lines); i++)
 		text_print(cli->out, "%s: %s\n", name, json_string_value(json_array_get(lines, i)));
 	return CLI_OK;

@@ -10,6 +10,9 @@
 
 /* The whole text of the configuration that the agent works by, for the caller to free. */
 _must_check_ enum cli_exit config_get_text(struct cli *cli, char **ret, size_t *ret_n);
+/* Sentences: what the configuration that the node has ready by this hash would change there. */
+_must_check_ enum cli_exit config_compare_prepared(struct cli *cli, const char *hash,
+						   json_t **ret_lines);
 /* The configuration in force as holdfast-tool WORD changes it, which is told `key`: `value`.
  * *ret, the caller's, has it as "text". */
 _must_check_ enum cli_exit config_ask_changed(struct cli *cli, const char *word, const char *key,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Two configurations: what is between them, and whether one may take the place of the other. */
-#include "config/internal.h"
+/* Two configurations: whether one may take the place of the other. */
+#include "config/change.h"
 #include "include/deciders.h"
 
 #include <errno.h>
@@ -8,31 +8,7 @@
 
 /* ---- the values of one object ---- */
 
-/* Name and value of each key as the file would have them, each with its NUL; "": it is not set. */
-struct values {
-	char *text;
-	size_t size;
-};
-
-static void values_free(struct values *values)
-{
-	free(values->text);
-}
-#define _cleanup_values_ _cleanup_(values_free)
-
-static const char *behind(const char *text)
-{
-	return text + strlen(text) + 1;
-}
-
-/* Which keys are looked at. */
-enum which {
-	ALL,
-	STEADY, /* but for those that may change while a resource runs */
-	FIXED,	/* those that a process that runs cannot take */
-};
-
-static int values_of(const struct config *config, enum config_section section, const void *object,
+int config_values_of(const struct config *config, enum config_section section, const void *object,
 		     enum which which, struct values *ret)
 {
 	struct config_printer printer = {.config = config,
@@ -53,12 +29,7 @@ static int values_of(const struct config *config, enum config_section section, c
 	return fclose(printer.out) == 0 ? 0 : -ENOMEM;
 }
 
-#define for_each_value(name, values)                                                            \
-	for (const char *name = (values)->text; name && name < (values)->text + (values)->size; \
-	     name = behind(behind(name)))
-
-/* "" if there is none. */
-static const char *find_value(const struct values *values, const char *key)
+const char *config_find_value(const struct values *values, const char *key)
 {
 	for_each_value(name, values) if (strcmp(name, key) == 0) return behind(name);
 	return "";
@@ -66,13 +37,7 @@ static const char *find_value(const struct values *values, const char *key)
 
 /* ---- objects ---- */
 
-/* `owner`: the group of a resource, the node of a fence level, else NULL. */
-struct item {
-	const char *name, *owner;
-	const void *object;
-};
-
-static bool item_at(const struct config *c, enum config_section section, size_t i, struct item *ret)
+bool config_item_at(const struct config *c, enum config_section section, size_t i, struct item *ret)
 {
 	const struct resource_config *resource = &c->resources[i < RESOURCES_MAX ? i : 0];
 
@@ -91,138 +56,26 @@ static bool item_at(const struct config *c, enum config_section section, size_t 
 	return ret->object;
 }
 
-static bool find_item(const struct config *config, enum config_section section,
+bool config_find_item(const struct config *config, enum config_section section,
 		      const struct item *like, struct item *ret)
 {
-	for (size_t i = 0; item_at(config, section, i, ret); i++)
+	for (size_t i = 0; config_item_at(config, section, i, ret); i++)
 		if (strcmp(ret->name, like->name) == 0 &&
 		    (!like->owner || strcmp(ret->owner, like->owner) == 0))
 			return true;
 	return false;
 }
 
-/* ---- differences ---- */
-
-struct report {
-	FILE *out;
-	size_t n, dropped;
-};
-
-/* Begins a line about an object, if there is room for one. */
-static bool say_object(struct report *report, enum config_section section, const struct item *item)
-{
-	if (report->n == CONFIG_DIFFERENCES_MAX) {
-		report->dropped++;
-		return false;
-	}
-	report->n++;
-	(void)fprintf(report->out, "%s%s%s", config_section_to_string(section),
-		      *item->name ? " " : "", item->name);
-	if (item->owner)
-		(void)fprintf(report->out, " of %s %s", section == CONFIG_LEVEL ? "node" : "group",
-			      item->owner);
-	return true;
-}
-
-static int compare_item(const struct config *from, const struct config *to,
-			enum config_section section, const struct item items[2],
-			struct report *report)
-{
-	_cleanup_values_ struct values a = {0}, b = {0};
-
-	if (values_of(from, section, items[0].object, ALL, &a) < 0 ||
-	    values_of(to, section, items[1].object, ALL, &b) < 0)
-		return -ENOMEM;
-	for_each_value(name, &a)
-	{
-		const char *old = behind(name), *new = find_value(&b, name);
-
-		if (!*old || strcmp(old, new) == 0 || !say_object(report, section, &items[0]))
-			continue;
-		(void)fprintf(report->out, ": %s: %s%s%s\n", name, old, *new ? " -> " : " removed",
-			      new);
-	}
-	for_each_value(name, &b) if (*behind(name) && !*find_value(&a, name) &&
-				     say_object(report, section, &items[1]))(void)
-		fprintf(report->out, ": %s: %s added\n", name, behind(name));
-	return 0;
-}
-
-static int say_added(const struct config *to, enum config_section section, const struct item *item,
-		     struct report *report)
-{
-	_cleanup_values_ struct values values = {0};
-	const char *separator = ": ";
-
-	if (values_of(to, section, item->object, ALL, &values) < 0)
-		return -ENOMEM;
-	if (!say_object(report, section, item))
-		return 0;
-	(void)fputs(" added", report->out);
-	for_each_value(name, &values)
-	{
-		if (strcmp(name, "name") == 0 || !*behind(name))
-			continue;
-		(void)fprintf(report->out, "%s%s = %s", separator, name, behind(name));
-		separator = "; ";
-	}
-	(void)fputc('\n', report->out);
-	return 0;
-}
-
-static int compare_section(const struct config *from, const struct config *to,
-			   enum config_section section, struct report *report)
-{
-	struct item items[2];
-	int r = 0;
-
-	for (size_t i = 0; r >= 0 && item_at(from, section, i, &items[0]); i++)
-		if (find_item(to, section, &items[0], &items[1]))
-			r = compare_item(from, to, section, items, report);
-		else if (say_object(report, section, &items[0]))
-			(void)fputs(" removed\n", report->out);
-	for (size_t i = 0; r >= 0 && item_at(to, section, i, &items[1]); i++)
-		if (!find_item(from, section, &items[1], &items[0]))
-			r = say_added(to, section, &items[1], report);
-	return r;
-}
-
-static bool same_order(const struct config *from, const struct config *to,
+bool config_same_order(const struct config *from, const struct config *to,
 		       enum config_section section)
 {
 	struct item a, b;
 	size_t i = 0;
 
-	while (item_at(from, section, i, &a) && item_at(to, section, i, &b) &&
+	while (config_item_at(from, section, i, &a) && config_item_at(to, section, i, &b) &&
 	       strcmp(a.name, b.name) == 0)
 		i++;
-	return !item_at(from, section, i, &a) && !item_at(to, section, i, &b);
-}
-
-char *config_differences(const struct config *from, const struct config *to)
-{
-	struct report report = {0};
-	char *text = NULL;
-	size_t size;
-	int r = 0;
-
-	report.out = open_memstream(&text, &size);
-	if (!report.out)
-		return NULL;
-	for (enum config_section s = CONFIG_CLUSTER; r >= 0 && s < CONFIG_SECTION_COUNT_; s++)
-		r = compare_section(from, to, s, &report);
-	/* The same objects in another order: then their numbers are others, and the hash is too. */
-	if (report.n == 0 && from->hash != to->hash)
-		for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
-			if (!same_order(from, to, s))
-				(void)fprintf(report.out, "%ss are in another order\n",
-					      config_section_to_string(s));
-	if (report.dropped)
-		(void)fprintf(report.out, "and %zu differences more\n", report.dropped);
-	if (fclose(report.out) == 0 && r >= 0)
-		return text;
-	free(text);
-	return NULL;
+	return !config_item_at(from, section, i, &a) && !config_item_at(to, section, i, &b);
 }
 
 /* ---- who decides ---- */
@@ -279,7 +132,8 @@ static bool is_method(const char *key)
 static bool is_another(const struct values *from, const struct values *to)
 {
 	for_each_value(name, from) if (!is_method(name) &&
-				       strcmp(behind(name), find_value(to, name)) != 0) return true;
+				       strcmp(behind(name), config_find_value(to, name)) !=
+					       0) return true;
 	return false;
 }
 
@@ -288,12 +142,12 @@ enum config_fate config_fate(const struct config *from, const struct config *to,
 	_cleanup_values_ struct values a = {0}, b = {0};
 	struct item items[2];
 
-	if (!item_at(from, CONFIG_RESOURCE, resource, &items[0]) ||
-	    !find_item(to, CONFIG_RESOURCE, &items[0], &items[1]))
+	if (!config_item_at(from, CONFIG_RESOURCE, resource, &items[0]) ||
+	    !config_find_item(to, CONFIG_RESOURCE, &items[0], &items[1]))
 		return CONFIG_REMOVES;
 	/* without memory to know it, it counts as changed */
-	if (values_of(from, CONFIG_RESOURCE, items[0].object, STEADY, &a) < 0 ||
-	    values_of(to, CONFIG_RESOURCE, items[1].object, STEADY, &b) < 0)
+	if (config_values_of(from, CONFIG_RESOURCE, items[0].object, STEADY, &a) < 0 ||
+	    config_values_of(to, CONFIG_RESOURCE, items[1].object, STEADY, &b) < 0)
 		return CONFIG_CHANGES;
 	if (a.size == b.size && memcmp(a.text, b.text, a.size) == 0)
 		return CONFIG_KEEPS;
@@ -320,13 +174,13 @@ static int compare_fixed(const struct config *from, const struct config *to,
 	const void *a = config_object(from, section, i), *b = config_object(to, section, i);
 	_cleanup_values_ struct values old = {0}, new = {0};
 
-	if (values_of(from, section, a, FIXED, &old) < 0 ||
-	    values_of(to, section, b, FIXED, &new) < 0)
+	if (config_values_of(from, section, a, FIXED, &old) < 0 ||
+	    config_values_of(to, section, b, FIXED, &new) < 0)
 		return -ENOMEM;
-	for_each_value(name, &old) if (strcmp(behind(name), find_value(&new, name)) != 0)(void)
-		fprintf(out, "%s of %s%s%s\n", name, config_section_to_string(section),
-			section == CONFIG_NODE ? " " : "",
-			section == CONFIG_NODE ? (const char *)a : "");
+	for_each_value(name, &old) if (strcmp(behind(name), config_find_value(&new, name)) != 0)(
+		void) fprintf(out, "%s of %s%s%s\n", name, config_section_to_string(section),
+			      section == CONFIG_NODE ? " " : "",
+			      section == CONFIG_NODE ? (const char *)a : "");
 	return 0;
 }
 
@@ -341,7 +195,7 @@ static bool numbers_stay(const struct config *from, const struct config *to)
 
 char *config_restart_reasons(const struct config *from, const struct config *to, bool regroups)
 {
-	bool same = regroups ? numbers_stay(from, to) : same_order(from, to, CONFIG_NODE);
+	bool same = regroups ? numbers_stay(from, to) : config_same_order(from, to, CONFIG_NODE);
 	bool takeover = from->takeover != to->takeover;
 	char *text = NULL;
 	size_t size;

@@ -329,8 +329,6 @@ static bool is_prepared(struct transaction *t, struct party *party)
 	(void)snprintf(t->hash, sizeof t->hash, "%s", hash);
 	merge(t->affected, party->prepared, "affected");
 	merge(t->restart, party->prepared, "restart");
-	if (party->self)
-		merge(t->differences, party->prepared, "differences");
 	return true;
 }
 
@@ -377,7 +375,6 @@ int transaction_prepare(struct transaction *t)
 		return fail(t, -EIO, "Error", "there are no random numbers");
 	(void)snprintf(t->id, sizeof t->id, "%016llx", random);
 	t->problems = json_array();
-	t->differences = json_array();
 	t->affected = json_array();
 	t->running = json_array();
 	t->restart = json_array();
@@ -628,8 +625,7 @@ static void forget(const struct transaction *, struct party *party)
 
 void transaction_done(struct transaction *t)
 {
-	json_t *all[] = {t->status,   t->problems, t->differences,
-			 t->affected, t->running,  t->restart};
+	json_t *all[] = {t->status, t->problems, t->affected, t->running, t->restart};
 
 	if (!t->ordered)
 		with_each(t, forget);

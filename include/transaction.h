@@ -46,11 +46,10 @@ struct transaction {
 	size_t n;
 	struct party of[TRANSACTION_NODES_MAX];
 	char id[17], hash[17];
-	json_t *problems;    /* {server, line, warning, text}; what all nodes say is there once */
-	json_t *differences; /* sentences */
-	json_t *affected;    /* groups whose resources change, */
-	json_t *running;     /* and those of them that are not stopped */
-	json_t *restart;     /* why the whole cluster has to be stopped for it */
+	json_t *problems; /* {server, line, warning, text}; what all nodes say is there once */
+	json_t *affected; /* groups whose resources change, */
+	json_t *running;  /* and those of them that are not stopped */
+	json_t *restart;  /* why the whole cluster has to be stopped for it */
 
 	/* by transaction_commit() */
 	bool ordered;	    /* the cluster was told to take it */

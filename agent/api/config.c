@@ -192,16 +192,14 @@ static json_t *affected_json(const struct config *from, const struct config *to)
 static json_t *prepared_json(const struct api *api, const struct config_report *report)
 {
 	const struct config *to = api->apply->pending;
-	_cleanup_free_ char *differences = config_differences(api->host->config, to);
 	char hash[24];
 
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, to->hash);
-	return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o, s:o}", "hash", hash, "removed",
+	return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o}", "hash", hash, "removed",
 			 api->apply->pending_removes_us, "generation",
 			 (json_int_t)api->apply->generation_max, "problems", problems_json(report),
 			 "affected", affected_json(api->host->config, to), "restart",
-			 lines_json(api->apply->pending_reasons), "differences",
-			 lines_json(differences));
+			 lines_json(api->apply->pending_reasons));
 }
 
 /* "w LINE TEXT", as files.h says. */
@@ -260,10 +258,9 @@ static void on_kept(void *userdata, bool ok, const char *found)
 
 static void reply_problems(struct ctl_call *call, const struct config_report *report)
 {
-	ctl_reply_checked(call,
-			  json_pack("{s:s, s:b, s:i, s:o, s:[], s:[], s:[]}", "hash", "", "removed",
-				    0, "generation", 0, "problems", problems_json(report),
-				    "affected", "restart", "differences"));
+	ctl_reply_checked(call, json_pack("{s:s, s:b, s:i, s:o, s:[], s:[]}", "hash", "", "removed",
+					  0, "generation", 0, "problems", problems_json(report),
+					  "affected", "restart"));
 }
 
 /*

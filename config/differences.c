@@ -1,0 +1,115 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* What is between two configurations, in sentences. */
+#include "config/change.h"
+
+#include <errno.h>
+
+struct report {
+	FILE *out;
+	size_t n, dropped;
+};
+
+/* Begins a line about an object, if there is room for one. */
+static bool say_object(struct report *report, enum config_section section, const struct item *item)
+{
+	if (report->n == CONFIG_DIFFERENCES_MAX) {
+		report->dropped++;
+		return false;
+	}
+	report->n++;
+	(void)fprintf(report->out, "%s%s%s", config_section_to_string(section),
+		      *item->name ? " " : "", item->name);
+	if (item->owner)
+		(void)fprintf(report->out, " of %s %s", section == CONFIG_LEVEL ? "node" : "group",
+			      item->owner);
+	return true;
+}
+
+static int compare_item(const struct config *from, const struct config *to,
+			enum config_section section, const struct item items[2],
+			struct report *report)
+{
+	_cleanup_values_ struct values a = {0}, b = {0};
+
+	if (config_values_of(from, section, items[0].object, ALL, &a) < 0 ||
+	    config_values_of(to, section, items[1].object, ALL, &b) < 0)
+		return -ENOMEM;
+	for_each_value(name, &a)
+	{
+		const char *old = behind(name), *new = config_find_value(&b, name);
+
+		if (!*old || strcmp(old, new) == 0 || !say_object(report, section, &items[0]))
+			continue;
+		(void)fprintf(report->out, ": %s: %s%s%s\n", name, old, *new ? " -> " : " removed",
+			      new);
+	}
+	for_each_value(name, &b) if (*behind(name) && !*config_find_value(&a, name) &&
+				     say_object(report, section, &items[1]))(void)
+		fprintf(report->out, ": %s: %s added\n", name, behind(name));
+	return 0;
+}
+
+static int say_added(const struct config *to, enum config_section section, const struct item *item,
+		     struct report *report)
+{
+	_cleanup_values_ struct values values = {0};
+	const char *separator = ": ";
+
+	if (config_values_of(to, section, item->object, ALL, &values) < 0)
+		return -ENOMEM;
+	if (!say_object(report, section, item))
+		return 0;
+	(void)fputs(" added", report->out);
+	for_each_value(name, &values)
+	{
+		if (strcmp(name, "name") == 0 || !*behind(name))
+			continue;
+		(void)fprintf(report->out, "%s%s = %s", separator, name, behind(name));
+		separator = "; ";
+	}
+	(void)fputc('\n', report->out);
+	return 0;
+}
+
+static int compare_section(const struct config *from, const struct config *to,
+			   enum config_section section, struct report *report)
+{
+	struct item items[2];
+	int r = 0;
+
+	for (size_t i = 0; r >= 0 && config_item_at(from, section, i, &items[0]); i++)
+		if (config_find_item(to, section, &items[0], &items[1]))
+			r = compare_item(from, to, section, items, report);
+		else if (say_object(report, section, &items[0]))
+			(void)fputs(" removed\n", report->out);
+	for (size_t i = 0; r >= 0 && config_item_at(to, section, i, &items[1]); i++)
+		if (!config_find_item(from, section, &items[1], &items[0]))
+			r = say_added(to, section, &items[1], report);
+	return r;
+}
+
+char *config_differences(const struct config *from, const struct config *to)
+{
+	struct report report = {0};
+	char *text = NULL;
+	size_t size;
+	int r = 0;
+
+	report.out = open_memstream(&text, &size);
+	if (!report.out)
+		return NULL;
+	for (enum config_section s = CONFIG_CLUSTER; r >= 0 && s < CONFIG_SECTION_COUNT_; s++)
+		r = compare_section(from, to, s, &report);
+	/* The same objects in another order: then their numbers are others, and the hash is too. */
+	if (report.n == 0 && from->hash != to->hash)
+		for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
+			if (!config_same_order(from, to, s))
+				(void)fprintf(report.out, "%ss are in another order\n",
+					      config_section_to_string(s));
+	if (report.dropped)
+		(void)fprintf(report.out, "and %zu differences more\n", report.dropped);
+	if (fclose(report.out) == 0 && r >= 0)
+		return text;
+	free(text);
+	return NULL;
+}
