@@ -150,6 +150,8 @@ void step_store_answered(struct agent *agent, const struct store_answer *answer)
 /* swap.c: puts what the cluster has agreed on in the place of the configuration in force, if it is
  * due: between two steps, with no event in the queue. True: the core is a new one. */
 bool swap_settle(struct agent *agent, ha_time now);
+/* Has holdfast-work find the warnings of the configuration in force, for the status. */
+void swap_find_warnings(struct agent *agent, bool log);
 
 /* resource.c */
 int resource_new(struct agent *agent);

@@ -2,7 +2,8 @@
 /* The other side of files.c, in holdfast-work: it may wait for disks and other nodes. */
 #include "agent/files/files.h"
 
-#include "include/config.h"
+#include "include/advice.h"
+#include "include/config_key.h"
 #include "include/deciders.h"
 #include "agent/machine/missing.h"
 #include "agent/peers/etcd.h"
@@ -123,6 +124,7 @@ static char *look_around(const char *text, unsigned int deciders)
 		if (!(deciders & DECIDER_DISK))
 			config_check_quorum_device(config, report);
 		config_check_surroundings(config, 0, report);
+		config_advice(config, report); /* last: it must not take the place of an error */
 		for (size_t i = 0; i < report->n; i++)
 			(void)fprintf(out, "%c %u %s\n", report->problem[i].warning ? 'w' : 'e',
 				      report->problem[i].line, report->problem[i].text);
@@ -168,6 +170,27 @@ static int hash_file(char *const *args, char *text)
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, config->hash);
 	(void)config_free(config);
 	return answer(hash, strlen(hash)) < 0;
+}
+
+static int find_warnings(char *const *args, char *text)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *found = NULL;
+	struct config *config = NULL;
+	struct stat st;
+	size_t n = 0;
+	FILE *out;
+
+	if (!report || config_load_text(args[0], text, &config, report) < 0)
+		return fail("no memory");
+	config_check_surroundings(config, stat(args[0], &st) < 0 ? 0 : st.st_mode, report);
+	(void)config_free(config);
+	if (strcmp(args[1], "log") == 0)
+		config_report_log(report, args[0]);
+	out = open_memstream(&found, &n);
+	for (size_t i = 0; out && i < report->n; i++)
+		(void)fprintf(out, "%s\n", report->problem[i].text);
+	return out && fclose(out) == 0 && answer(found, n) >= 0 ? 0 : fail("no memory");
 }
 
 static int find_missing(char *const *, char *text)
@@ -325,9 +348,10 @@ int files_main(int argc, char **argv)
 		const char *verb;
 		size_t n;
 		int (*run)(char *const *args, char *text);
-	} verbs[] = {{"keep", 2, keep},	     {"forget", 1, forget}, {"install", 5, install},
-		     {"hash", 1, hash_file}, {"fetch", 3, fetch},   {"missing", 0, find_missing},
-		     {"change", 5, change}};
+	} verbs[] = {{"keep", 2, keep},	      {"forget", 1, forget},
+		     {"install", 5, install}, {"hash", 1, hash_file},
+		     {"fetch", 3, fetch},     {"missing", 0, find_missing},
+		     {"change", 5, change},   {"warnings", 2, find_warnings}};
 	_cleanup_free_ char *text = NULL;
 	size_t n;
 

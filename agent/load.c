@@ -2,6 +2,7 @@
 #include "agent/load.h"
 
 #include "agent/files/files.h"
+#include "include/advice.h"
 #include "include/config_key.h"
 #include "util/file.h"
 #include "util/log.h"
@@ -52,7 +53,7 @@ static int join_managed(const char *path, struct config **config, struct config_
 	if (!joined || strcmp(joined, *text) == 0)
 		return joined ? 0 : -ENOMEM;
 	log_notice("%s lacks what Holdfast wrote there last, which is taken from %s", path, file);
-	r = config_load_text(path, joined, &whole, report);
+	r = config_take_text(path, joined, NULL, &whole, report);
 	if (r < 0)
 		return r;
 	(void)config_free(*config);
@@ -65,12 +66,12 @@ static int join_managed(const char *path, struct config **config, struct config_
 int agent_load_config(const char *path, struct config **ret, struct config_report *report,
 		      char **ret_text)
 {
-	int r = config_load_keep(path, ret, report, ret_text);
+	int r = config_take_file(path, ret, report, ret_text);
 
 	if (r >= 0)
 		r = join_managed(path, ret, report, ret_text);
-
-	config_report_log(report, path);
+	if (r < 0) /* holdfast-work logs the warnings of one that is used */
+		config_report_log(report, path);
 	if (r == -ENOENT)
 		log_err("there is no %s. To make a cluster: holdfast setup", path);
 	else if (r < 0 && report->errors == 0)

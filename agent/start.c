@@ -77,7 +77,6 @@ static int read_config(struct agent *agent)
 	r = agent_load_config(agent->options->config_path, &agent->host.config, report, &text);
 	if (r < 0)
 		return r;
-	warnings_config(&agent->warnings, report);
 	r = find_self(agent);
 	if (r >= 0)
 		r = files_new(&agent->host, &agent->files);
@@ -449,6 +448,7 @@ static int start(struct agent *agent)
 	if (r < 0)
 		return r;
 	apply_started(agent->apply);
+	swap_find_warnings(agent, true);
 	say_started(agent);
 	ports_say(&agent->ports);
 	kernel_say(&agent->kernel);

@@ -12,6 +12,7 @@
 #include "agent/peers/etcd.h"
 #include "agent/peers/sites.h"
 #include "agent/fence/fence.h"
+#include "agent/files/files.h"
 #include "agent/resume.h"
 #include "agent/stage.h"
 #include "util/clock.h"
@@ -143,7 +144,6 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
 	databases_reload(agent->databases);
 	arbiters_reload(agent->arbiters);
 	fencing_reload(agent->fencing);
-	warnings_config(&agent->warnings, agent->apply->pending_report);
 	roles_reload(&agent->roles, old);
 	return 0;
 }
@@ -180,6 +180,31 @@ static void hand_on(struct agent *agent, ha_time now)
 	(void)sd_event_exit(agent->host.event, AGENT_EXIT_AGAIN);
 }
 
+static void on_warnings(void *userdata, bool ok, const char *answer, size_t)
+{
+	if (ok)
+		warnings_config(userdata, answer);
+	else
+		log_warning("cannot find the warnings of the configuration: %s", answer);
+}
+
+void swap_find_warnings(struct agent *agent, bool log)
+{
+	const struct files_job job = {
+		.lane = FILES_NETWORK, /* nothing that starts a group waits there */
+		.limit_us = 30 * USEC_PER_SEC,
+		.args = {"warnings", agent->apply->path, log ? "log" : "quiet"},
+		.text = agent->apply->text,
+		.n = strlen(agent->apply->text),
+		.done = on_warnings,
+		.userdata = &agent->warnings,
+	};
+	int r = files_run(agent->files, &job);
+
+	if (r < 0)
+		on_warnings(NULL, false, strerror(-r), 0);
+}
+
 bool swap_settle(struct agent *agent, ha_time now)
 {
 	struct apply *apply = agent->apply;
@@ -193,9 +218,11 @@ bool swap_settle(struct agent *agent, ha_time now)
 		return false;
 	}
 	r = swap(agent, apply->due_generation, why);
-	if (r < 0)
+	if (r < 0) {
 		apply_failed(apply, now, why);
-	else
-		apply_done(apply, now);
-	return r >= 0;
+		return false;
+	}
+	apply_done(apply, now);
+	swap_find_warnings(agent, false);
+	return true;
 }

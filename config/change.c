@@ -2,9 +2,12 @@
 /* Two configurations: whether one may take the place of the other. */
 #include "config/change.h"
 #include "include/deciders.h"
+#include "include/volume.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 /* ---- the values of one object ---- */
 
@@ -233,6 +236,40 @@ char *config_restart_reasons(const struct config *from, const struct config *to,
 		return text;
 	free(text);
 	return NULL;
+}
+
+/* ---- where the copies of volumes are ---- */
+
+/* The volume group of LVM may have been renamed. */
+static bool is_in_group(const struct volume_config *volume, const char *group)
+{
+	char path[sizeof "/dev//hf-" + VOLUME_LVM_SIZE + 12];
+
+	(void)snprintf(path, sizeof path, "/dev/%s/hf-%" PRIu32, group, volume->id);
+	return access(path, F_OK) == 0;
+}
+
+void config_check_storage(const struct config *from, const struct config *to, uint8_t node,
+			  struct config_report *report)
+{
+	const char *was = from->storage.volume_group, *is = to->storage.volume_group;
+
+	if (!was || !is || strcmp(was, is) == 0)
+		return;
+	for (uint8_t i = 0; i < from->n_volumes; i++) {
+		const struct volume_config *volume = &from->volumes[i];
+
+		if ((node != NODE_NONE && !memchr(volume->nodes, node, volume->n_nodes)) ||
+		    is_in_group(volume, is))
+			continue;
+		config_report_error(
+			report, to->storage.line,
+			"storage: volume_group = \"%s\" would hide the data of volume "
+			"\"%s\", which are in volume group \"%s\". Keep that one; it can "
+			"change when no volume is left",
+			is, volume->name, was);
+		return;
+	}
 }
 
 /* ---- each node's own business ---- */

@@ -13,20 +13,6 @@
 
 /* ---- what groups ask of each other: waits (rule G13) and exclusions (rule G11) ---- */
 
-static node_mask nodes_of(const struct group_config *group)
-{
-	node_mask mask = 0;
-
-	for (uint8_t i = 0; i < group->n_nodes; i++)
-		mask |= node_bit(group->nodes[i]);
-	return mask;
-}
-
-static bool rule_has(const struct exclusion_config *exclusion, uint16_t group)
-{
-	return exclusion->groups[group / 8] & 1 << group % 8;
-}
-
 /* ---- waits on the same node ---- */
 
 /* Adds the groups that must be online on a node before `group` can be, and those that these need
@@ -93,100 +79,16 @@ static void check_apart(const struct config *config, uint16_t group, const bool 
 	}
 }
 
-/* Rule G21: who is followed goes there all the same. */
-static void check_left_behind(const struct config *config, const struct group_config *group,
-			      struct config_report *report)
-{
-	for (uint8_t k = 0; !group->start_wait_continue && k < group->n_start_after; k++) {
-		const struct group_config *other = &config->groups[group->start_after[k]];
-		node_mask alone = nodes_of(other) & ~nodes_of(group);
-
-		if (!alone || alone == nodes_of(other)) /* that was said */
-			continue;
-		config_warning(report, CONFIG_GROUP, group,
-			       "is down while group \"%s\" runs on node \"%s\", because they share "
-			       "their node. Add that node to nodes, or remove it from \"%s\"",
-			       other->name, config->nodes[node_mask_first(alone)].name,
-			       other->name);
-	}
-}
-
 static void check_same_node(const struct config *config, uint16_t i, struct config_report *report)
 {
 	const struct group_config *group = &config->groups[i];
 	bool with[GROUPS_MAX] = {false};
 
-	if (!group->start_same_node)
+	if (!group->start_same_node || group->n_start_after == 0)
 		return;
-	if (group->n_start_after == 0) {
-		config_warning(report, CONFIG_GROUP, group,
-			       "start_after_same_node = true has no effect without start_after");
-		return;
-	}
 	add_companions(config, i, with);
 	check_common_node(config, i, with, report);
-	check_left_behind(config, group, report);
 	check_apart(config, i, with, report);
-}
-
-static void check_idle_wait(const struct config *config, uint16_t i, struct config_report *report)
-{
-	const struct group_config *group = &config->groups[i];
-
-	for (uint8_t k = 0; group->autostart && k < group->n_start_after; k++) {
-		const struct group_config *other = &config->groups[group->start_after[k]];
-
-		if (!other->autostart)
-			config_warning(report, CONFIG_GROUP, group,
-				       "when the cluster starts, this group waits for group "
-				       "\"%s\", which has autostart = false and must be started "
-				       "by command",
-				       other->name);
-	}
-}
-
-/* ---- who starts where ---- */
-
-/* Groups are not spread by themselves: all start on the first node of their list. Of two that is
- * what people want, one node works and one waits. */
-static void check_spread(const struct config *config, struct config_report *report)
-{
-	const struct group_config *first = config->n_groups ? &config->groups[0] : NULL;
-	const uint16_t many = 3;
-
-	for (uint16_t i = 0; i < config->n_groups; i++)
-		if (config->groups[i].n_nodes < 2 || config->groups[i].nodes[0] != first->nodes[0])
-			return;
-	if (config->n_groups >= many)
-		config_warning(report, CONFIG_GROUP, first,
-			       "this group and the %u others start on node \"%s\". To spread them, "
-			       "set nodes in each, in another order",
-			       config->n_groups - 1U, config->nodes[first->nodes[0]].name);
-}
-
-/* ---- exclusions ---- */
-
-static void check_exclusion(const struct config *config, const struct exclusion_config *exclusion,
-			    struct config_report *report)
-{
-	node_mask nodes = 0;
-	unsigned int n = 0;
-
-	for (uint16_t i = 0; i < config->n_groups; i++) {
-		if (!rule_has(exclusion, i))
-			continue;
-		nodes |= nodes_of(&config->groups[i]);
-		n++;
-	}
-	if (node_mask_count(nodes) < n)
-		config_warning(
-			report, CONFIG_EXCLUSION, exclusion,
-			"there are more groups (%u) than nodes that can run them (%u), so %s", n,
-			node_mask_count(nodes),
-			exclusion->absolute
-				? "they can never all be online. Add nodes, or set kind = "
-				  "\"normal\""
-				: "some groups always share a node. Add nodes to keep them apart");
 }
 
 /* Rule G40: its instances start on nodes where nothing else of the group runs. */
@@ -211,13 +113,8 @@ static void config_check_waits(const struct config *config, struct config_report
 		check_everywhere(config, i, report);
 	(void)config_check_circle(config, CONFIG_GROUP, "start_after", report);
 	(void)config_check_circle(config, CONFIG_GROUP, "stop_after", report);
-	for (uint16_t i = 0; i < config->n_groups; i++) {
+	for (uint16_t i = 0; i < config->n_groups; i++)
 		check_same_node(config, i, report);
-		check_idle_wait(config, i, report);
-	}
-	for (uint8_t i = 0; i < config->n_exclusions; i++)
-		check_exclusion(config, &config->exclusions[i], report);
-	check_spread(config, report);
 }
 
 /* ---- whether monitors can do what they are there for ---- */
@@ -250,23 +147,6 @@ static void check_places(const struct config *config, const struct monitor_confi
 	}
 }
 
-static void check_critical(const struct config *config, const struct monitor_config *monitor,
-			   struct config_report *report)
-{
-	for (uint16_t i = 0; monitor->critical && i < config->n_groups; i++) {
-		const struct group_config *group = &config->groups[i];
-
-		if (group->n_nodes != 1 || !node_mask_has(monitor->nodes, group->nodes[0]))
-			continue;
-		config_warning(report, CONFIG_MONITOR, monitor,
-			       "group \"%s\" can only run on node \"%s\", and stays down if this "
-			       "critical monitor reports an error there. Add a node to the group, "
-			       "or remove critical = true",
-			       group->name, config->nodes[group->nodes[0]].name);
-		return;
-	}
-}
-
 /* ---- steps ---- */
 
 static void check_steps(const struct monitor_config *monitor, struct config_report *report)
@@ -281,10 +161,6 @@ static void check_steps(const struct monitor_config *monitor, struct config_repo
 		config_error(report, CONFIG_MONITOR, monitor,
 			     "final_action = \"stop-group\" has no group to stop. Set recovery to "
 			     "a group or resource");
-	if (monitor->recovery == RECOVER_NOTHING && monitor->restarts)
-		config_warning(report, CONFIG_MONITOR, monitor,
-			       "restarts has no effect without recovery. Set recovery to a group, "
-			       "a resource or \"server\"");
 }
 
 /* Rules M8, M9: it has to say something of nodes where its group is not. */
@@ -296,10 +172,6 @@ static void check_gate(const struct monitor_config *monitor, struct config_repor
 			     "run. %s",
 			     monitor->timing ? "Remove timing = \"active\""
 					     : "A floating IP is only where it runs");
-	if (monitor->gate && (monitor->restarts || monitor->final != FINAL_NONE))
-		config_warning(report, CONFIG_MONITOR, monitor,
-			       "restarts and final_action have no effect with gate: the group "
-			       "leaves the node instead");
 }
 
 /* ---- what it looks at ---- */
@@ -342,7 +214,6 @@ static void check_monitor(const struct config *config, uint16_t i, struct config
 	const struct monitor_config *monitor = &config->monitors[i];
 
 	check_places(config, monitor, report);
-	check_critical(config, monitor, report);
 	check_steps(monitor, report);
 	check_gate(monitor, report);
 	check_watchdog(config, i, report);
@@ -676,19 +547,6 @@ static void check_enforcement(const struct config *config, uint16_t i, struct co
 			     what, when, cure);
 }
 
-static void check_group(const struct config *config, uint16_t i, struct config_report *report)
-{
-	const struct group_config *group = &config->groups[i];
-	bool empty = true;
-
-	for (uint16_t k = 0; k < config->n_resources; k++)
-		empty &= config->resources[k].group != i;
-	if (empty)
-		config_warning(report, CONFIG_GROUP, group,
-			       "a group without resources does nothing");
-	check_enforcement(config, i, report);
-}
-
 /* The gateway's exposed process may operate, and nobody who may do only that may become root. */
 static void check_access_groups(const struct config *config, struct config_report *report)
 {
@@ -705,6 +563,12 @@ static void check_access_groups(const struct config *config, struct config_repor
 				admin, keys[i]);
 }
 
+static void check_field(const struct config_slot *slot, struct config_report *report)
+{
+	if (slot->key->type->check)
+		slot->key->type->check(slot, report);
+}
+
 void config_check_parts(const struct config *config, unsigned int parts,
 			struct config_report *report)
 {
@@ -716,14 +580,14 @@ void config_check_parts(const struct config *config, unsigned int parts,
 	if (parts & CHECK_NODES) {
 		check_names(config, CONFIG_NODE, report);
 		check_names(config, CONFIG_DEVICE, report);
-		config_check_fields(config, CONFIG_DEVICE, false, report);
-		config_check_fields(config, CONFIG_CLUSTER, false, report);
+		config_check_fields(config, CONFIG_DEVICE, check_field, report);
+		config_check_fields(config, CONFIG_CLUSTER, check_field, report);
 		check_nodes(config, report);
 		config_check_quorum_disk(config, report);
 	}
 	if (parts & CHECK_MONITORS) {
 		check_names(config, CONFIG_MONITOR, report);
-		config_check_fields(config, CONFIG_MONITOR, false, report);
+		config_check_fields(config, CONFIG_MONITOR, check_field, report);
 		config_check_monitors(config, report);
 	}
 	if ((parts & CHECK_NODES) && (parts & CHECK_GROUPS)) {
@@ -739,16 +603,11 @@ void config_check_parts(const struct config *config, unsigned int parts,
 	check_names(config, CONFIG_EXCLUSION, report);
 	check_names(config, CONFIG_VOLUME, report);
 	for (uint16_t i = 0; i < config->n_groups; i++)
-		check_group(config, i, report);
-	config_check_fields(config, CONFIG_RESOURCE, false, report);
+		check_enforcement(config, i, report);
+	config_check_fields(config, CONFIG_RESOURCE, check_field, report);
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type->check)
 			config->resources[i].type->check(config, i, report);
 	config_check_mounts(config, report);
 	config_check_waits(config, report);
-}
-
-void config_check(const struct config *config, struct config_report *report)
-{
-	config_check_parts(config, CHECK_ALL, report);
 }

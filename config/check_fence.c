@@ -18,16 +18,6 @@ static bool has_heirs(const struct config *config, uint8_t node)
 
 /* ---- devices ---- */
 
-static bool is_used(const struct config *config, uint8_t device)
-{
-	for (uint8_t n = 0; n < config->n_nodes; n++)
-		for (uint8_t l = 0; l < config->nodes[n].n_fence_levels; l++)
-			for (uint8_t k = 0; k < config->nodes[n].fence[l].n_devices; k++)
-				if (config->nodes[n].fence[l].devices[k].device == device)
-					return true;
-	return false;
-}
-
 static bool is_by(const struct fence_device_config *device, const char *agent)
 {
 	const char *slash = device->agent ? strrchr(device->agent, '/') : NULL;
@@ -70,10 +60,6 @@ static void check_device(const struct config *config, uint8_t i, struct config_r
 
 	check_power(device, report);
 	check_reservations(config, device, report);
-	if (!is_used(config, i))
-		config_warning(report, CONFIG_DEVICE, device,
-			       "no node is fenced with this device. Add the device to fence of a "
-			       "node, or remove it");
 }
 
 /* ---- levels ---- */
@@ -178,47 +164,6 @@ static void compare_fencing(const struct config *config, const struct node_confi
 				       &(struct use_at){b, &b->fence[k], {NULL}}, report);
 }
 
-/* ---- ties ---- */
-
-static uint64_t distance(uint64_t a, uint64_t b)
-{
-	return a > b ? a - b : b - a;
-}
-
-/* By how much the orders of two nodes against each other are apart, whichever holds more. */
-static uint64_t delay_between(const struct config *config, uint8_t a, uint8_t b)
-{
-	uint64_t da = config->nodes[a].fence_delay_us, db = config->nodes[b].fence_delay_us;
-	uint64_t x = distance(da + config->fencing.priority_us, db);
-	uint64_t y = distance(db + config->fencing.priority_us, da);
-
-	return x < y ? x : y;
-}
-
-static void check_delays(const struct config *config, struct config_report *report)
-{
-	uint64_t least = UINT64_MAX;
-	uint8_t at[2] = {0, 0};
-
-	for (uint8_t a = 0; a < config->n_nodes; a++)
-		for (uint8_t b = (uint8_t)(a + 1); b < config->n_nodes; b++) {
-			uint64_t us = delay_between(config, a, b);
-
-			if (config->nodes[a].witness || config->nodes[b].witness || us >= least)
-				continue;
-			least = us;
-			at[0] = a;
-			at[1] = b;
-		}
-	if (least >= USEC_PER_SEC)
-		return;
-	config_report_warning(
-		report, config->fencing.line,
-		"fencing: nodes \"%s\" and \"%s\" can power each other off at the same time. Set "
-		"priority_delay longer than a device needs to cut the power, for example \"5s\"",
-		config->nodes[at[0]].name, config->nodes[at[1]].name);
-}
-
 /* ---- all of it ---- */
 
 /* Without one of these, takeover = "fence" would wait for a person for ever. */
@@ -244,8 +189,6 @@ void config_check_fencing(const struct config *config, struct config_report *rep
 			compare_fencing(config, &config->nodes[a], &config->nodes[b], report);
 	if (config->takeover == TAKEOVER_FENCE)
 		check_levels_there(config, report);
-	if (config_fence_tie(config) && config_tie_possible(config))
-		check_delays(config, report);
 }
 
 void config_check_own_watchdog(const struct config *config, const struct config *own,

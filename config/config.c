@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Loading of a configuration from beginning to end. */
 #include "config/internal.h"
+#include "include/advice.h"
 
 #include <errno.h>
 #include <string.h>
@@ -45,8 +46,8 @@ static void config_freep(struct config **config)
 
 /* ---- loading ---- */
 
-int config_load_text(const char *name, const char *text, struct config **ret,
-		     struct config_report *report)
+int config_take_text(const char *name, const char *text, config_adviser *advise,
+		     struct config **ret, struct config_report *report)
 {
 	_cleanup_(config_freep) struct config *config = calloc(1, sizeof *config);
 	unsigned int parts = 0;
@@ -66,6 +67,8 @@ int config_load_text(const char *name, const char *text, struct config **ret,
 	if (config_key_line(config, "lease_margin") == 0 && config->timing.lease_margin_us < least)
 		config->timing.lease_margin_us = least;
 	config_check_parts(config, parts, report);
+	if (advise)
+		advise(config, parts, report);
 	if (report->errors == 0 && config_fill_hashes(config) < 0)
 		config_report_error(report, 0, "out of memory");
 	config_report_sort(report);
@@ -75,27 +78,17 @@ int config_load_text(const char *name, const char *text, struct config **ret,
 	return 0;
 }
 
-int config_load_keep(const char *path, struct config **ret, struct config_report *report,
+int config_take_file(const char *path, struct config **ret, struct config_report *report,
 		     char **ret_text)
 {
 	_cleanup_free_ char *text = NULL;
-	mode_t mode = 0;
 	int r;
 
 	memset(report, 0, sizeof *report);
-	r = config_text_load(path, &text, &mode, report);
+	r = config_text_load(path, &text, &(mode_t){0}, report);
 	if (r >= 0)
-		r = config_load_text(path, text, ret, report);
-	if (r < 0)
-		return r;
-	config_check_surroundings(*ret, mode, report);
-	*ret_text = TAKE_PTR(text);
-	return 0;
-}
-
-int config_load(const char *path, struct config **ret, struct config_report *report)
-{
-	_cleanup_free_ char *text = NULL;
-
-	return config_load_keep(path, ret, report, &text);
+		r = config_take_text(path, text, NULL, ret, report);
+	if (r >= 0)
+		*ret_text = TAKE_PTR(text);
+	return r;
 }

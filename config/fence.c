@@ -3,9 +3,7 @@
 #include "config/internal.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <string.h>
-#include <unistd.h>
 
 #define AGENT_LEN_MAX 255
 #define PLUG_LEN_MAX  100
@@ -23,35 +21,6 @@ static int parse_agent(const struct config_slot *slot, const char *text, struct 
 			"must be the name of a fence agent, such as \"fence_ipmilan\", or the full "
 			"path of one");
 	return config_set_text(slot, text);
-}
-
-static bool find_agent(const char *agent)
-{
-	static const char *const places[] = {"/usr/libexec/holdfast", "/usr/sbin"};
-	char path[PATH_MAX];
-
-	if (agent[0] == '/')
-		return access(agent, X_OK) == 0;
-	for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
-		(void)snprintf(path, sizeof path, "%s/%s", places[i], agent);
-		if (access(path, X_OK) == 0)
-			return true;
-	}
-	return false;
-}
-
-static void check_agent(const struct config_slot *slot, struct config_report *report)
-{
-	static const char ours[] = "fence_holdfast_";
-	const char *agent = *(char **)slot->field;
-
-	if (!find_agent(agent))
-		config_warning(report, slot->section, slot->object,
-			       "agent = \"%.100s\" cannot be executed on this machine%s", agent,
-			       agent[0] == '/' ? ""
-			       : strncmp(agent, ours, sizeof ours - 1) == 0
-				       ? ". Install the package holdfast"
-				       : ". Many fence agents are in the package fence-agents");
 }
 
 const char *config_fence_parameter(const struct fence_device_config *device, const char *name)
@@ -130,7 +99,6 @@ static void free_uses(void *field)
 const struct config_type config_type_fence_agent = {.expect = "the name of a fence agent in quotes",
 						    .kinds = KIND_STRING,
 						    .parse = parse_agent,
-						    .check_here = check_agent,
 						    .print = config_print_text,
 						    .free = config_free_text};
 const struct config_type config_type_uses = {

@@ -2,13 +2,13 @@
 /* What a configuration needs of this machine. Looks at files. */
 #include "config/internal.h"
 
-#include "include/deciders.h"
-#include "include/volume.h"
+#include "util/secret.h"
 
 #include <errno.h>
-#include <inttypes.h>
+#include <limits.h>
 #include <linux/bpf.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -67,37 +67,97 @@ void config_check_quorum_device(const struct config *config, struct config_repor
 			config->quorum_disk.device, strerror(errno));
 }
 
-/* The volume group of LVM may have been renamed. */
-static bool is_in_group(const struct volume_config *volume, const char *group)
-{
-	char path[sizeof "/dev//hf-" + VOLUME_LVM_SIZE + 12];
+/* ---- files that values name ---- */
 
-	(void)snprintf(path, sizeof path, "/dev/%s/hf-%" PRIu32, group, volume->id);
-	return access(path, F_OK) == 0;
+/* `beside` it stands the account that runs it; else it is root. */
+static void check_program(const struct config_slot *slot, struct config_report *report)
+{
+	char *const *argv = *(char ***)slot->field;
+	const char *user = slot->key->beside ? *(char **)config_beside(slot) : NULL;
+	char real[PATH_MAX], why[SECRET_WHY];
+
+	if (argv && access(argv[0], X_OK) < 0)
+		config_warning(report, slot->section, slot->object,
+			       "%s = \"%.200s\" cannot be executed on this machine: %s",
+			       slot->key->name, argv[0], strerror(errno));
+	else if (argv && !user && secret_path_check(argv[0], false, real, why) == -EINVAL)
+		config_warning(report, slot->section, slot->object, "%s runs as root, but %.300s",
+			       slot->key->name, why);
 }
 
-void config_check_storage(const struct config *from, const struct config *to, uint8_t node,
-			  struct config_report *report)
+static void check_file(const struct config_slot *slot, const char *path,
+		       struct config_report *report)
 {
-	const char *was = from->storage.volume_group, *is = to->storage.volume_group;
+	const char *word = config_section_to_string(slot->section);
+	struct stat st;
 
-	if (!was || !is || strcmp(was, is) == 0)
-		return;
-	for (uint8_t i = 0; i < from->n_volumes; i++) {
-		const struct volume_config *volume = &from->volumes[i];
+	if (stat(path, &st) < 0)
+		config_warning(report, slot->section, slot->object,
+			       "cannot read the secret %.200s: %s. This machine cannot use the %s",
+			       path, strerror(errno), word);
+	else if (!S_ISREG(st.st_mode))
+		config_warning(report, slot->section, slot->object,
+			       "the secret %.200s is not a regular file", path);
+	else if (st.st_uid != 0 || (st.st_mode & (S_IRWXG | S_IRWXO)))
+		config_warning(
+			report, slot->section, slot->object,
+			"the secret %.200s is not used, because other users can read or change "
+			"this file. Set its owner to root and its mode to 0600",
+			path);
+}
 
-		if ((node != NODE_NONE && !memchr(volume->nodes, node, volume->n_nodes)) ||
-		    is_in_group(volume, is))
-			continue;
-		config_report_error(
-			report, to->storage.line,
-			"storage: volume_group = \"%s\" would hide the data of volume "
-			"\"%s\", which are in volume group \"%s\". Keep that one; it can "
-			"change when no volume is left",
-			is, volume->name, was);
-		return;
+static void check_files(const struct config_slot *slot, struct config_report *report)
+{
+	char *const *words = *(char ***)slot->field;
+
+	for (size_t i = 0; words && words[i]; i++)
+		check_file(slot, strchr(words[i], '=') + 1, report);
+}
+
+static bool find_agent(const char *agent)
+{
+	static const char *const places[] = {"/usr/libexec/holdfast", "/usr/sbin"};
+	char path[PATH_MAX];
+
+	if (agent[0] == '/')
+		return access(agent, X_OK) == 0;
+	for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
+		(void)snprintf(path, sizeof path, "%s/%s", places[i], agent);
+		if (access(path, X_OK) == 0)
+			return true;
 	}
+	return false;
 }
+
+static void check_agent(const struct config_slot *slot, struct config_report *report)
+{
+	static const char ours[] = "fence_holdfast_";
+	const char *agent = *(char **)slot->field;
+
+	if (!find_agent(agent))
+		config_warning(report, slot->section, slot->object,
+			       "agent = \"%.100s\" cannot be executed on this machine%s", agent,
+			       agent[0] == '/' ? ""
+			       : strncmp(agent, ours, sizeof ours - 1) == 0
+				       ? ". Install the package holdfast"
+				       : ". Many fence agents are in the package fence-agents");
+}
+
+static void check_field(const struct config_slot *slot, struct config_report *report)
+{
+	const struct config_type *type = slot->key->type;
+
+	if (type == &config_type_command)
+		check_program(slot, report);
+	else if (type == &config_type_secrets || type == &config_type_fence_secrets)
+		check_files(slot, report);
+	else if (type == &config_type_fence_agent)
+		check_agent(slot, report);
+	else if (type->check_here)
+		type->check_here(slot, report);
+}
+
+/* ---- all of it ---- */
 
 void config_check_surroundings(const struct config *config, mode_t mode,
 			       struct config_report *report)
@@ -121,6 +181,31 @@ void config_check_surroundings(const struct config *config, mode_t mode,
 			"watchdog, or softdog if the machine has none",
 			config->watchdog.device, strerror(errno));
 	for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
-		config_check_fields(config, s, true, report);
+		config_check_fields(config, s, check_field, report);
 	config_report_sort(report);
+}
+
+int config_load_keep(const char *path, struct config **ret, struct config_report *report,
+		     char **ret_text)
+{
+	_cleanup_free_ char *text = NULL;
+	mode_t mode = 0;
+	int r;
+
+	memset(report, 0, sizeof *report);
+	r = config_text_load(path, &text, &mode, report);
+	if (r >= 0)
+		r = config_load_text(path, text, ret, report);
+	if (r < 0)
+		return r;
+	config_check_surroundings(*ret, mode, report);
+	*ret_text = TAKE_PTR(text);
+	return 0;
+}
+
+int config_load(const char *path, struct config **ret, struct config_report *report)
+{
+	_cleanup_free_ char *text = NULL;
+
+	return config_load_keep(path, ret, report, &text);
 }

@@ -133,11 +133,26 @@ void config_check_watchdog(const struct config *config, struct config_report *re
 void config_check_sites(const struct config *config, struct config_report *report);
 void config_site_to_core(const struct config *config, struct core_config *ret);
 void config_check_volumes(const struct config *config, struct config_report *report);
-/* What types of values have to say (config_type.check; `here`: check_here). */
-void config_check_fields(const struct config *config, enum config_section section, bool here,
-			 struct config_report *report);
+/* Calls `check` for each value of each object. */
+typedef void config_field_check(const struct config_slot *slot, struct config_report *report);
+void config_check_fields(const struct config *config, enum config_section section,
+			 config_field_check *check, struct config_report *report);
 
 /* ---- questions ---- */
+
+static inline node_mask nodes_of(const struct group_config *group)
+{
+	node_mask mask = 0;
+
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		mask |= node_bit(group->nodes[i]);
+	return mask;
+}
+
+static inline bool rule_has(const struct exclusion_config *exclusion, uint16_t group)
+{
+	return exclusion->groups[group / 8] & 1 << group % 8;
+}
 
 /* Whether voters can be parted into two equal halves. */
 bool config_tie_possible(const struct config *config);

@@ -108,8 +108,8 @@ struct config_slot config_slot(const struct config *config, enum config_section 
 				    .field = config_field(key, at)};
 }
 
-void config_check_fields(const struct config *config, enum config_section section, bool here,
-			 struct config_report *report)
+void config_check_fields(const struct config *config, enum config_section section,
+			 config_field_check *check, struct config_report *report)
 {
 	const void *object;
 
@@ -118,10 +118,8 @@ void config_check_fields(const struct config *config, enum config_section sectio
 		     (key = config_key_next(section, object, key));) {
 			struct config_slot slot = config_slot(config, section, key, object);
 
-			if (key->type && here && key->type->check_here)
-				key->type->check_here(&slot, report);
-			if (key->type && !here && key->type->check)
-				key->type->check(&slot, report);
+			if (key->type)
+				check(&slot, report);
 		}
 }
 

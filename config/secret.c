@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #define NAME_LEN_MAX  63
 #define VALUE_LEN_MAX 1023
@@ -166,35 +165,6 @@ static void check_secrets(const struct config_slot *slot, struct config_report *
 				(int)strcspn(words[i], "="), words[i]);
 }
 
-static void check_file(const struct config_slot *slot, const char *path,
-		       struct config_report *report)
-{
-	const char *word = config_section_to_string(slot->section);
-	struct stat st;
-
-	if (stat(path, &st) < 0)
-		config_warning(report, slot->section, slot->object,
-			       "cannot read the secret %.200s: %s. This machine cannot use the %s",
-			       path, strerror(errno), word);
-	else if (!S_ISREG(st.st_mode))
-		config_warning(report, slot->section, slot->object,
-			       "the secret %.200s is not a regular file", path);
-	else if (st.st_uid != 0 || (st.st_mode & (S_IRWXG | S_IRWXO)))
-		config_warning(
-			report, slot->section, slot->object,
-			"the secret %.200s is not used, because other users can read or change "
-			"this file. Set its owner to root and its mode to 0600",
-			path);
-}
-
-static void check_files(const struct config_slot *slot, struct config_report *report)
-{
-	char *const *words = *(char ***)slot->field;
-
-	for (size_t i = 0; words && words[i]; i++)
-		check_file(slot, strchr(words[i], '=') + 1, report);
-}
-
 /* ---- types ---- */
 
 #define NAMED .kinds = KIND_GROUP, .hidden = true, .print = print_named, .free = config_free_words
@@ -203,7 +173,7 @@ static void check_files(const struct config_slot *slot, struct config_report *re
 	.parse = parse_parameter, NAMED
 #define SECRETS                                                                            \
 	.expect = "names of files, such as { password = \"/etc/holdfast/bmc1.secret\"; }", \
-	.parse = parse_secret, .check = check_secrets, .check_here = check_files, NAMED
+	.parse = parse_secret, .check = check_secrets, NAMED
 
 const struct config_type config_type_parameters = {PARAMETERS, .any_text = true};
 const struct config_type config_type_fence_parameters = {PARAMETERS};

@@ -99,28 +99,6 @@ static void check_failover(const struct config *config, struct config_report *re
 				    format_duration(must, wait));
 }
 
-/* Who may write there can keep both sites from being active. */
-static void check_etcd(const struct own_site_config *site, struct config_report *report)
-{
-	for (size_t i = 0; i < ETCD_MEMBERS_MAX && site->etcd && site->etcd[i]; i++) {
-		if (strncmp(site->etcd[i], "http://", 7) != 0)
-			continue;
-		config_report_warning(
-			report, site->line,
-			"site: etcd = \"%s\" is not encrypted: whoever can read or "
-			"change packets on the way can stop the groups of both sites. "
-			"Use https:// and etcd_ca_file",
-			site->etcd[i]);
-		break;
-	}
-	if (site->etcd && !site->etcd_user && !site->etcd_certificate)
-		config_report_warning(
-			report, site->line,
-			"site: etcd asks for no login: whoever reaches it can stop the "
-			"groups of both sites. Create a user there, and set etcd_user "
-			"and etcd_password_file, or etcd_certificate_file");
-}
-
 void config_check_sites(const struct config *config, struct config_report *report)
 {
 	const struct own_site_config *site = &config->site;
@@ -131,21 +109,10 @@ void config_check_sites(const struct config *config, struct config_report *repor
 		config_report_error(report, site->line,
 				    "site: etcd_user and etcd_password_file belong together. Set "
 				    "both, or none");
-	if (site->address)
-		check_etcd(site, report);
-	for (uint16_t g = 0; g < config->n_groups; g++) {
-		if (!config->groups[g].site)
-			continue;
-		if (!site->address)
+	for (uint16_t g = 0; !site->address && g < config->n_groups; g++)
+		if (config->groups[g].site)
 			config_error(report, CONFIG_GROUP, &config->groups[g],
 				     "site = \"active\" needs another site. Add site = { address = "
 				     "\"ADDRESS\"; }; to the file, then pair the clusters with "
 				     "holdfast site pair");
-		else if (!config_partner(config))
-			config_warning(
-				report, CONFIG_GROUP, &config->groups[g],
-				"site = \"active\": it does not start before this cluster is "
-				"paired with another one (holdfast site pair), and active "
-				"(holdfast site promote)");
-	}
 }

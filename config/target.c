@@ -1,12 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What is started and watched on a node: interfaces, units, processes, programs. */
 #include "config/internal.h"
-#include "util/secret.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
-#include <unistd.h>
 
 #define UNIT_LEN_MAX 255
 #define COMM_LEN_MAX 15 /* what the kernel keeps of the name of a process */
@@ -133,48 +131,6 @@ static void print_command(struct config_slot *slot)
 		config_put_element(slot, slot->hide && i > 0 ? CONFIG_HIDDEN : words[i]);
 }
 
-static bool tells_secret(char *const *argv)
-{
-	for (size_t i = 1; argv && argv[0] && argv[i]; i++) {
-		size_t n = strcspn(argv[i], "=");
-
-		/* --password x, or anything with password=x */
-		if (config_secret_within(argv[i]) ||
-		    (argv[i][0] == '-' && !argv[i][n] && argv[i + 1] &&
-		     config_names_secret(argv[i], n)))
-			return true;
-	}
-	return false;
-}
-
-/* Everybody on a machine can read the arguments of its programs. */
-static void check_command(const struct config_slot *slot, struct config_report *report)
-{
-	char *const *argv = *(char ***)slot->field;
-
-	if (tells_secret(argv))
-		config_warning(report, slot->section, slot->object,
-			       "every user of the node can read the secret in the arguments of %s. "
-			       "Write the secret into a file that the program reads",
-			       argv[0]);
-}
-
-/* `beside` it stands the account that runs it; else it is root. */
-static void check_program(const struct config_slot *slot, struct config_report *report)
-{
-	char *const *argv = *(char ***)slot->field;
-	const char *user = slot->key->beside ? *(char **)config_beside(slot) : NULL;
-	char real[PATH_MAX], why[SECRET_WHY];
-
-	if (argv && access(argv[0], X_OK) < 0)
-		config_warning(report, slot->section, slot->object,
-			       "%s = \"%.200s\" cannot be executed on this machine: %s",
-			       slot->key->name, argv[0], strerror(errno));
-	else if (argv && !user && secret_path_check(argv[0], false, real, why) == -EINVAL)
-		config_warning(report, slot->section, slot->object, "%s runs as root, but %.300s",
-			       slot->key->name, why);
-}
-
 /* ---- types ---- */
 
 #define TYPE(name, ...) const struct config_type config_type_##name = {__VA_ARGS__}
@@ -193,4 +149,4 @@ TYPE(process, STRING("a name in quotes"), .parse = parse_process, TEXT);
 TYPE(command,
      .expect = "a list of words, the program first, such as [ \"/usr/bin/app\", \"--daemon\" ]",
      .kinds = KIND_LIST, .any_text = true, .parse = parse_word, .print = print_command,
-     .check = check_command, .check_here = check_program, .free = config_free_words);
+     .free = config_free_words);

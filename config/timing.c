@@ -109,21 +109,6 @@ static void check_bound(const struct config *config, const struct bound *bound,
 			    bound->other, format_duration(other, bound->other_value), bound->why);
 }
 
-/* No error: it may be what the watchdogs of other nodes need. */
-static void check_margin(const struct config *config, struct config_report *report)
-{
-	const struct timing_config *t = &config->timing;
-	char text[DURATION_STRLEN];
-
-	if (t->lease_margin_us > t->lease_us &&
-	    config_watchdog_margin_us(config, &config->watchdog) == 0)
-		config_report_warning(
-			report, config_key_line(config, "lease_margin"),
-			"cluster: lease_margin = \"%s\" is longer than lease and delays every "
-			"failover. Only watchdogs need such a long time",
-			format_duration(text, t->lease_margin_us));
-}
-
 static void check_late_warning(const struct config *config, struct config_report *report)
 {
 	const struct timing_config *t = &config->timing;
@@ -168,6 +153,5 @@ void config_check_timing(const struct config *config, struct config_report *repo
 
 	for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)
 		check_bound(config, &bounds[i], report);
-	check_margin(config, report);
 	check_late_warning(config, report);
 }

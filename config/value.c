@@ -468,36 +468,6 @@ static void print_final(struct config_slot *slot)
 	config_put_text(slot, final_word(slot->key->type, (enum final_action)load(slot)));
 }
 
-/* A node that could hold groups and has no device: nothing acts on its own BMC there. */
-static const struct node_config *node_without_level(const struct config *config)
-{
-	for (uint8_t i = 0; i < config->n_nodes; i++)
-		if (!config->nodes[i].witness && config->nodes[i].n_fence_levels == 0)
-			return &config->nodes[i];
-	return NULL;
-}
-
-/* Whether this configuration has what the action needs. */
-static void check_final(const struct config_slot *slot, struct config_report *report)
-{
-	const struct node_config *bare = node_without_level(slot->config);
-	enum final_action action = (enum final_action)load(slot);
-	char why[NAME_SIZE + 64] = "";
-
-	if (action == FINAL_WATCHDOG_RESET && !slot->config->watchdog.device)
-		(void)snprintf(why, sizeof why, "this node has no watchdog. Set watchdog in agent");
-	else if (action == FINAL_IO_FENCE)
-		(void)snprintf(why, sizeof why, "this version has no device for this action");
-	else if (action >= FINAL_BMC_RESET && action <= FINAL_BMC_NMI && bare)
-		(void)snprintf(why, sizeof why,
-			       "node \"%s\" has no fencing device. Set fence for this node",
-			       bare->name);
-	if (*why)
-		config_warning(report, slot->section, slot->object,
-			       "%s = \"%s\" cannot be carried out, and nothing is done instead: %s",
-			       slot->key->name, final_action_to_string(action), why);
-}
-
 /* ---- types ---- */
 
 #define TYPE(name, ...) const struct config_type config_type_##name = {__VA_ARGS__}
@@ -520,7 +490,7 @@ static void check_final(const struct config_slot *slot, struct config_report *re
 	}
 #define FINAL                                                                             \
 	STRING("a word in quotes, such as \"reboot\""), .width = 1, .parse = parse_final, \
-							.print = print_final, .check = check_final
+							.print = print_final
 
 TYPE(name, STRING("a name in quotes"), .parse = parse_name_value, .print = print_array);
 TYPE(account_name, STRING("a name in quotes"), .parse = parse_account_name, .print = print_array);

@@ -3,6 +3,7 @@
 #include "fence/tool.h"
 
 #include "util/clock.h"
+#include "include/advice.h"
 #include "util/log.h"
 #include "util/parse.h"
 
@@ -581,6 +582,7 @@ static const char *first_error(const struct config_report *report, int error)
 int fence_tool_main(int argc, char **argv)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = NULL;
 	struct config *config = NULL;
 	struct fence_task task;
 	int r, code = EX_USAGE;
@@ -588,7 +590,7 @@ int fence_tool_main(int argc, char **argv)
 	if (!report || argc != ARGUMENTS || strcmp(argv[1], "--config") != 0 ||
 	    strcmp(argv[3], "--node") != 0)
 		return EX_USAGE;
-	r = config_load(argv[CONFIG], &config, report);
+	r = config_take_file(argv[CONFIG], &config, report, &text);
 	if (r < 0) {
 		log_err("%s: %s", argv[CONFIG], first_error(report, r));
 		return EX_CONFIG;

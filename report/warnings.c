@@ -13,16 +13,17 @@ void warnings_add(struct warnings *warnings, const char *format, va_list ap)
 		warnings->text[warnings->n++] = text;
 }
 
-void warnings_config(struct warnings *warnings, const struct config_report *report)
+void warnings_config(struct warnings *warnings, const char *lines)
 {
 	struct warnings former = *warnings;
 
 	*warnings = (struct warnings){0};
 	for (size_t i = 0; i < former.n_config; i++)
 		free(former.text[i]);
-	for (size_t i = 0; i < report->n && warnings->n + former.n - former.n_config < WARNINGS_MAX;
-	     i++) {
-		char *text = strdup(report->problem[i].text);
+	for (const char *end;
+	     (end = strchr(lines, '\n')) && warnings->n + former.n - former.n_config < WARNINGS_MAX;
+	     lines = end + 1) {
+		char *text = strndup(lines, (size_t)(end - lines));
 
 		if (text)
 			warnings->text[warnings->n++] = text;

@@ -2,6 +2,7 @@
 #include "agent/apply/apply.h"
 
 #include "agent/files/files.h"
+#include "include/advice.h"
 #include "include/deciders.h"
 #include "include/net.h"
 #include "util/clock.h"
@@ -48,8 +49,6 @@ static void drop_pending(struct apply *a)
 	a->pending = config_free(a->pending);
 	free(a->pending_text);
 	a->pending_text = NULL;
-	free(a->pending_report);
-	a->pending_report = NULL;
 	free(a->pending_reasons);
 	a->pending_reasons = NULL;
 	a->pending_successor = a->pending_removes_us = a->handing_on = a->given_up = false;
@@ -243,7 +242,7 @@ static int keep(struct apply *a)
 static int take_text(struct apply *a, const char *text, struct config_report *report)
 {
 	struct config *config = NULL;
-	int r = config_load_text("the new file", text, &config, report);
+	int r = config_take_text("the new file", text, NULL, &config, report);
 
 	if (r < 0)
 		return r;
@@ -256,12 +255,10 @@ static int take_text(struct apply *a, const char *text, struct config_report *re
 	drop_pending(a);
 	a->pending = config;
 	a->pending_text = own_text(config, a->host->config, text);
-	a->pending_report = malloc(sizeof *report);
-	if (!a->pending_text || !a->pending_report || apply_judge(a, config) < 0) {
+	if (!a->pending_text || apply_judge(a, config) < 0) {
 		drop_pending(a);
 		return -ENOMEM;
 	}
-	*a->pending_report = *report;
 	return 0;
 }
 
@@ -498,7 +495,7 @@ static int load_pending(struct apply *a)
 		return 0;
 	if (access(path, F_OK) < 0)
 		return 0;
-	r = config_load_keep(path, &config, report, &text);
+	r = config_take_file(path, &config, report, &text);
 	(void)config_free(config);
 	if (r >= 0)
 		r = take_text(a, text, report);

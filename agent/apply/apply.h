@@ -53,13 +53,12 @@ struct apply {
 	enum apply_state state;
 	struct config *pending;
 	char *pending_text;
-	struct config_report *pending_report; /* its warnings */
-	char *pending_reasons;		      /* why all have to stop for it, a line each */
-	bool pending_restart;		      /* there are such */
-	bool pending_successor;		      /* the next process takes it, and goes on (J7) */
-	bool pending_removes_us;	      /* this node is not in it any more (J8) */
-	unsigned int keeps;		      /* jobs on their way to the disk */
-	bool given_up;			      /* by who brought it: nobody can agree on it now */
+	char *pending_reasons;	 /* why all have to stop for it, a line each */
+	bool pending_restart;	 /* there are such */
+	bool pending_successor;	 /* the next process takes it, and goes on (J7) */
+	bool pending_removes_us; /* this node is not in it any more (J8) */
+	unsigned int keeps;	 /* jobs on their way to the disk */
+	bool given_up;		 /* by who brought it: nobody can agree on it now */
 	ha_time pending_until;
 	apply_kept_fn kept;
 	void *kept_userdata;

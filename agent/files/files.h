@@ -17,6 +17,7 @@
  *   change DIRECTORY CONFIG GENERATION HASH WALL
  *                               the same, but CONFIG keeps what people write
  *   hash CONFIG                 answers the hash of CONFIG, with what agents write as in the text
+ *   warnings CONFIG log|quiet   answers those of the text on this machine, a line each
  *   fetch SOCKET NODE HASH      asks NODE for a text; answers it
  *   missing                     agent/machine/missing.h
  */

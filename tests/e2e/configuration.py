@@ -375,6 +375,23 @@ def config_edited(tag):
         return 'four files'
 
 
+def config_warned(tag):
+    """What is hardly meant, and what a machine lacks, is said when it is applied, and in the status for as long as it is so."""
+    with Configured(tag=tag).up() as c:
+        def warned():
+            return [w for w in c.status('n2')['warnings'] if any(part in w for part in parts)]
+        parts = 'without resources does nothing', '"/no/such" cannot be executed'
+        base = c.config_text('n1')
+        out = c.apply(with_group(base, more='autostart = false;').replace('stop = [ "/bin/true" ]', 'stop = [ "/no/such" ]', 1)
+                      .replace('groups = (', 'groups = ( { name = "empty"; },', 1))
+        check(all(part in out for part in (*parts, 'group empty added')), out)
+        c.wait('both warnings', lambda: len(warned()) == 2)
+        c.settled(1)
+        c.apply(base)
+        c.wait('their end', lambda: not warned())
+        return 'two warnings'
+
+
 def config_away(tag):
     """A server that was away gets what it missed; one whose file was changed by hand is only shown."""
     with Configured(tag=tag).up() as c:
@@ -533,5 +550,5 @@ def commands_cut(tag):
         return 'small segments, and a word in time'
 
 
-ALL = [other_hosts, commands_cut, config_apply, config_stop_groups, config_unheard, config_restarted, config_read_only, config_given_up, config_killed, config_at_once, config_bad_node, config_order_refused, config_edited, config_away,
+ALL = [other_hosts, commands_cut, config_apply, config_stop_groups, config_unheard, config_restarted, config_read_only, config_given_up, config_killed, config_at_once, config_bad_node, config_order_refused, config_edited, config_warned, config_away,
        config_interrupted, config_stopped_cluster]

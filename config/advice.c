@@ -1,0 +1,364 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* What can work as it is written, but is hardly what was meant. Nothing here is an error. */
+#include "include/advice.h"
+
+#include "config/internal.h"
+#include "util/parse.h"
+
+#include <string.h>
+
+/* ---- single values ---- */
+
+static bool tells_secret(char *const *argv)
+{
+	for (size_t i = 1; argv && argv[0] && argv[i]; i++) {
+		size_t n = strcspn(argv[i], "=");
+
+		/* --password x, or anything with password=x */
+		if (config_secret_within(argv[i]) ||
+		    (argv[i][0] == '-' && !argv[i][n] && argv[i + 1] &&
+		     config_names_secret(argv[i], n)))
+			return true;
+	}
+	return false;
+}
+
+/* Everybody on a machine can read the arguments of its programs. */
+static void check_command(const struct config_slot *slot, struct config_report *report)
+{
+	char *const *argv = *(char ***)slot->field;
+
+	if (tells_secret(argv))
+		config_warning(report, slot->section, slot->object,
+			       "every user of the node can read the secret in the arguments of %s. "
+			       "Write the secret into a file that the program reads",
+			       argv[0]);
+}
+
+/* A node that could hold groups and has no device: nothing acts on its own BMC there. */
+static const struct node_config *node_without_level(const struct config *config)
+{
+	for (uint8_t i = 0; i < config->n_nodes; i++)
+		if (!config->nodes[i].witness && config->nodes[i].n_fence_levels == 0)
+			return &config->nodes[i];
+	return NULL;
+}
+
+/* Whether this configuration has what the action needs. */
+static void check_final(const struct config_slot *slot, struct config_report *report)
+{
+	const struct node_config *bare = node_without_level(slot->config);
+	enum final_action action = (enum final_action)config_load_number(slot->field, 1);
+	char why[NAME_SIZE + 64] = "";
+
+	if (action == FINAL_WATCHDOG_RESET && !slot->config->watchdog.device)
+		(void)snprintf(why, sizeof why, "this node has no watchdog. Set watchdog in agent");
+	else if (action == FINAL_IO_FENCE)
+		(void)snprintf(why, sizeof why, "this version has no device for this action");
+	else if (action >= FINAL_BMC_RESET && action <= FINAL_BMC_NMI && bare)
+		(void)snprintf(why, sizeof why,
+			       "node \"%s\" has no fencing device. Set fence for this node",
+			       bare->name);
+	if (*why)
+		config_warning(report, slot->section, slot->object,
+			       "%s = \"%s\" cannot be carried out, and nothing is done instead: %s",
+			       slot->key->name, final_action_to_string(action), why);
+}
+
+static void check_field(const struct config_slot *slot, struct config_report *report)
+{
+	const struct config_type *type = slot->key->type;
+
+	if (type == &config_type_command)
+		check_command(slot, report);
+	else if (type == &config_type_quorum_loss || type == &config_type_start_final ||
+		 type == &config_type_stop_final || type == &config_type_monitor_final)
+		check_final(slot, report);
+}
+
+/* ---- groups ---- */
+
+/* Rule G21: who is followed goes there all the same. */
+static void check_left_behind(const struct config *config, const struct group_config *group,
+			      struct config_report *report)
+{
+	for (uint8_t k = 0; !group->start_wait_continue && k < group->n_start_after; k++) {
+		const struct group_config *other = &config->groups[group->start_after[k]];
+		node_mask alone = nodes_of(other) & ~nodes_of(group);
+
+		if (!alone || alone == nodes_of(other)) /* that was said */
+			continue;
+		config_warning(report, CONFIG_GROUP, group,
+			       "is down while group \"%s\" runs on node \"%s\", because they share "
+			       "their node. Add that node to nodes, or remove it from \"%s\"",
+			       other->name, config->nodes[node_mask_first(alone)].name,
+			       other->name);
+	}
+}
+
+static void check_idle_wait(const struct config *config, uint16_t i, struct config_report *report)
+{
+	const struct group_config *group = &config->groups[i];
+
+	for (uint8_t k = 0; group->autostart && k < group->n_start_after; k++) {
+		const struct group_config *other = &config->groups[group->start_after[k]];
+
+		if (!other->autostart)
+			config_warning(report, CONFIG_GROUP, group,
+				       "when the cluster starts, this group waits for group "
+				       "\"%s\", which has autostart = false and must be started "
+				       "by command",
+				       other->name);
+	}
+}
+
+static void check_group(const struct config *config, uint16_t i, struct config_report *report)
+{
+	const struct group_config *group = &config->groups[i];
+	bool empty = true;
+
+	for (uint16_t k = 0; k < config->n_resources; k++)
+		empty &= config->resources[k].group != i;
+	if (empty)
+		config_warning(report, CONFIG_GROUP, group,
+			       "a group without resources does nothing");
+	if (group->start_same_node && group->n_start_after == 0)
+		config_warning(report, CONFIG_GROUP, group,
+			       "start_after_same_node = true has no effect without start_after");
+	if (group->start_same_node)
+		check_left_behind(config, group, report);
+	check_idle_wait(config, i, report);
+}
+
+/* Groups are not spread by themselves: all start on the first node of their list. Of two that is
+ * what people want, one node works and one waits. */
+static void check_spread(const struct config *config, struct config_report *report)
+{
+	const struct group_config *first = config->n_groups ? &config->groups[0] : NULL;
+	const uint16_t many = 3;
+
+	for (uint16_t i = 0; i < config->n_groups; i++)
+		if (config->groups[i].n_nodes < 2 || config->groups[i].nodes[0] != first->nodes[0])
+			return;
+	if (config->n_groups >= many)
+		config_warning(report, CONFIG_GROUP, first,
+			       "this group and the %u others start on node \"%s\". To spread them, "
+			       "set nodes in each, in another order",
+			       config->n_groups - 1U, config->nodes[first->nodes[0]].name);
+}
+
+static void check_exclusion(const struct config *config, const struct exclusion_config *exclusion,
+			    struct config_report *report)
+{
+	node_mask nodes = 0;
+	unsigned int n = 0;
+
+	for (uint16_t i = 0; i < config->n_groups; i++) {
+		if (!rule_has(exclusion, i))
+			continue;
+		nodes |= nodes_of(&config->groups[i]);
+		n++;
+	}
+	if (node_mask_count(nodes) < n)
+		config_warning(
+			report, CONFIG_EXCLUSION, exclusion,
+			"there are more groups (%u) than nodes that can run them (%u), so %s", n,
+			node_mask_count(nodes),
+			exclusion->absolute
+				? "they can never all be online. Add nodes, or set kind = "
+				  "\"normal\""
+				: "some groups always share a node. Add nodes to keep them apart");
+}
+
+/* ---- monitors ---- */
+
+static void check_critical(const struct config *config, const struct monitor_config *monitor,
+			   struct config_report *report)
+{
+	for (uint16_t i = 0; monitor->critical && i < config->n_groups; i++) {
+		const struct group_config *group = &config->groups[i];
+
+		if (group->n_nodes != 1 || !node_mask_has(monitor->nodes, group->nodes[0]))
+			continue;
+		config_warning(report, CONFIG_MONITOR, monitor,
+			       "group \"%s\" can only run on node \"%s\", and stays down if this "
+			       "critical monitor reports an error there. Add a node to the group, "
+			       "or remove critical = true",
+			       group->name, config->nodes[group->nodes[0]].name);
+		return;
+	}
+}
+
+static void check_monitor(const struct config *config, const struct monitor_config *monitor,
+			  struct config_report *report)
+{
+	check_critical(config, monitor, report);
+	if (monitor->recovery == RECOVER_NOTHING && monitor->restarts)
+		config_warning(report, CONFIG_MONITOR, monitor,
+			       "restarts has no effect without recovery. Set recovery to a group, "
+			       "a resource or \"server\"");
+	if (monitor->gate && (monitor->restarts || monitor->final != FINAL_NONE))
+		config_warning(report, CONFIG_MONITOR, monitor,
+			       "restarts and final_action have no effect with gate: the group "
+			       "leaves the node instead");
+}
+
+/* ---- fencing ---- */
+
+static bool is_used(const struct config *config, uint8_t device)
+{
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		for (uint8_t l = 0; l < config->nodes[n].n_fence_levels; l++)
+			for (uint8_t k = 0; k < config->nodes[n].fence[l].n_devices; k++)
+				if (config->nodes[n].fence[l].devices[k].device == device)
+					return true;
+	return false;
+}
+
+static uint64_t distance(uint64_t a, uint64_t b)
+{
+	return a > b ? a - b : b - a;
+}
+
+/* By how much the orders of two nodes against each other are apart, whichever holds more. */
+static uint64_t delay_between(const struct config *config, uint8_t a, uint8_t b)
+{
+	uint64_t da = config->nodes[a].fence_delay_us, db = config->nodes[b].fence_delay_us;
+	uint64_t x = distance(da + config->fencing.priority_us, db);
+	uint64_t y = distance(db + config->fencing.priority_us, da);
+
+	return x < y ? x : y;
+}
+
+static void check_delays(const struct config *config, struct config_report *report)
+{
+	uint64_t least = UINT64_MAX;
+	uint8_t at[2] = {0, 0};
+
+	for (uint8_t a = 0; a < config->n_nodes; a++)
+		for (uint8_t b = (uint8_t)(a + 1); b < config->n_nodes; b++) {
+			uint64_t us = delay_between(config, a, b);
+
+			if (config->nodes[a].witness || config->nodes[b].witness || us >= least)
+				continue;
+			least = us;
+			at[0] = a;
+			at[1] = b;
+		}
+	if (least >= USEC_PER_SEC)
+		return;
+	config_report_warning(
+		report, config->fencing.line,
+		"fencing: nodes \"%s\" and \"%s\" can power each other off at the same time. Set "
+		"priority_delay longer than a device needs to cut the power, for example \"5s\"",
+		config->nodes[at[0]].name, config->nodes[at[1]].name);
+}
+
+static void check_fencing(const struct config *config, struct config_report *report)
+{
+	for (uint8_t i = 0; i < config->fencing.n_devices; i++)
+		if (!is_used(config, i))
+			config_warning(
+				report, CONFIG_DEVICE, &config->fencing.devices[i],
+				"no node is fenced with this device. Add the device to fence "
+				"of a node, or remove it");
+	if (config_fence_tie(config) && config_tie_possible(config))
+		check_delays(config, report);
+}
+
+/* No error: it may be what the watchdogs of other nodes need. */
+static void check_margin(const struct config *config, struct config_report *report)
+{
+	const struct timing_config *t = &config->timing;
+	char text[DURATION_STRLEN];
+
+	if (t->lease_margin_us > t->lease_us &&
+	    config_watchdog_margin_us(config, &config->watchdog) == 0)
+		config_report_warning(
+			report, config_key_line(config, "lease_margin"),
+			"cluster: lease_margin = \"%s\" is longer than lease and delays every "
+			"failover. Only watchdogs need such a long time",
+			format_duration(text, t->lease_margin_us));
+}
+
+/* ---- sites ---- */
+
+/* Who may write there can keep both sites from being active. */
+static void check_etcd(const struct own_site_config *site, struct config_report *report)
+{
+	for (size_t i = 0; i < ETCD_MEMBERS_MAX && site->etcd && site->etcd[i]; i++) {
+		if (strncmp(site->etcd[i], "http://", 7) != 0)
+			continue;
+		config_report_warning(
+			report, site->line,
+			"site: etcd = \"%s\" is not encrypted: whoever can read or "
+			"change packets on the way can stop the groups of both sites. "
+			"Use https:// and etcd_ca_file",
+			site->etcd[i]);
+		break;
+	}
+	if (site->etcd && !site->etcd_user && !site->etcd_certificate)
+		config_report_warning(
+			report, site->line,
+			"site: etcd asks for no login: whoever reaches it can stop the "
+			"groups of both sites. Create a user there, and set etcd_user "
+			"and etcd_password_file, or etcd_certificate_file");
+}
+
+static void check_sites(const struct config *config, struct config_report *report)
+{
+	if (!config->site.address)
+		return;
+	check_etcd(&config->site, report);
+	for (uint16_t g = 0; g < config->n_groups; g++)
+		if (config->groups[g].site && !config_partner(config))
+			config_warning(
+				report, CONFIG_GROUP, &config->groups[g],
+				"site = \"active\": it does not start before this cluster is "
+				"paired with another one (holdfast site pair), and active "
+				"(holdfast site promote)");
+}
+
+/* ---- all of it ---- */
+
+static void advise(const struct config *config, unsigned int parts, struct config_report *report)
+{
+	if (parts & CHECK_CLUSTER)
+		check_margin(config, report);
+	if (parts & CHECK_NODES)
+		config_check_fields(config, CONFIG_CLUSTER, check_field, report);
+	if (parts & CHECK_MONITORS)
+		config_check_fields(config, CONFIG_MONITOR, check_field, report);
+	for (uint16_t i = 0; parts & CHECK_MONITORS && i < config->n_monitors; i++)
+		check_monitor(config, &config->monitors[i], report);
+	if ((parts & CHECK_NODES) && (parts & CHECK_GROUPS)) {
+		check_fencing(config, report);
+		check_sites(config, report);
+	}
+	if (!(parts & CHECK_GROUPS))
+		return;
+	for (uint16_t i = 0; i < config->n_groups; i++)
+		check_group(config, i, report);
+	config_check_fields(config, CONFIG_RESOURCE, check_field, report);
+	for (uint8_t i = 0; i < config->n_exclusions; i++)
+		check_exclusion(config, &config->exclusions[i], report);
+	check_spread(config, report);
+}
+
+void config_advice(const struct config *config, struct config_report *report)
+{
+	advise(config, CHECK_ALL, report);
+	config_report_sort(report);
+}
+
+void config_check(const struct config *config, struct config_report *report)
+{
+	config_check_parts(config, CHECK_ALL, report);
+	advise(config, CHECK_ALL, report);
+}
+
+int config_load_text(const char *name, const char *text, struct config **ret,
+		     struct config_report *report)
+{
+	return config_take_text(name, text, advise, ret, report);
+}
