@@ -7,6 +7,7 @@ import signal
 
 import scenarios
 import trouble
+from configuration import Agent
 from hostile import epochs, watched
 from kernel import nothing_lost
 from lib import BIN, Cluster
@@ -90,6 +91,10 @@ def manager_upgraded(tag):
         c.wait('its refusal', lambda: 'holdfast-manager does not answer' in c.cli(alone, 'status', check=False).stderr)
         c.wait('a command without a manager', lambda: c.cli(alone, 'group', 'move', 'web', alone, check=False).returncode == 0)
         c.wait('the group to move', lambda: c.holders() == [alone])
+        for asked, to in ((alone, owner), (owner, alone)):  # as the gateway asks: without a manager, and with one
+            c.wait_group(owner, 'web')
+            check(Agent(c, asked).call('GroupMove', group='web', server=to, idle=True)['answer'] == 'accepted', f'idle on {asked}')
+            c.wait('the group to move', lambda: c.holders() == [to])
         return 'the former manager was started again; a node without one took a command'
 
 
