@@ -2,8 +2,8 @@
 /* What is done to a level, and what counts (rule X7a). Every doubt is "failed". */
 #include "fence/tool.h"
 
-#include "util/clock.h"
 #include "include/advice.h"
+#include "util/clock.h"
 #include "util/log.h"
 #include "util/parse.h"
 

@@ -125,10 +125,10 @@ static void check_right(const struct question *q)
 {
 	if (!q->admin && !q->config->site.operators_pair)
 		refuse("not-ready",
-		       "only an administrator may pair sites, because a paired site can become root "
-		       "here. As root: holdfast site pair. To let operators and storage clients do "
-		       "it, set accept_pairing_by_operators = true in the section site of "
-		       "holdfast.conf");
+		       "only an administrator may pair sites, because a paired site can become "
+		       "root here. As root: holdfast site pair. To let operators and storage "
+		       "clients do it, set accept_pairing_by_operators = true in the section site "
+		       "of holdfast.conf");
 }
 
 /* This cluster has an address for sites, and room for one more. */

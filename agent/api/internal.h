@@ -30,7 +30,8 @@ void manager_dispatch(struct manager *manager, ha_time now);
 void manager_ask(struct manager *manager, struct ctl_call *call, const struct asking *asking,
 		 json_t *parameters);
 /* The same, but the manager only refuses, or hands the call back to `go_on` with what it has found.
- * A command goes on also if no manager answers: then `word` is NULL. `parameters` stay the caller's. */
+ * A command goes on also if no manager answers: then `word` is NULL. `parameters` stay the
+ * caller's. */
 typedef void manager_checked_fn(struct api *api, struct ctl_call *call, json_t *parameters,
 				const struct word *word);
 void manager_check(struct manager *manager, struct ctl_call *call, const struct asking *asking,

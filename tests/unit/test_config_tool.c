@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Configuration files on disk: what config_load() sees of them, and `config check`. */
 
+#include "include/advice.h"
 #include "include/deciders.h"
 #include "include/resource.h"
 #include "resource/types.h"
@@ -52,6 +53,23 @@ static void put(const void *data, size_t n, mode_t mode)
 static void put_text(const char *text)
 {
 	put(text, strlen(text), 0600);
+}
+
+/* holdfastd is told of errors, but gets no advice and does not look at the machine. */
+TEST(without_advice)
+{
+	static const char text[] = "cluster = { name = \"c\"; }; nodes = ( { name = \"n1\"; } );\n"
+				   "groups = ( { name = \"empty\"; } );\n";
+	_cleanup_free_ char *kept = NULL;
+	struct config *config = NULL;
+
+	put(text, strlen(text), 0620);
+	assert_int_equal(config_take_file(path, &config, &report, &kept), 0);
+	assert_int_equal(report.n, 0);
+	config_advice(config, &report);
+	assert_true(report.n == 1 && reported("without resources does nothing"));
+	config = config_free(config);
+	assert_int_equal(config_take_text("bad", "nodes = 1;", NULL, &config, &report), -EINVAL);
 }
 
 TEST(load_files)
