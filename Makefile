@@ -135,7 +135,7 @@ $(B)/lib/libagent.a: $(B)/obj/agent/work_form.o
 
 # ---- programs ----
 PROGRAMS := $(if $(wildcard agent/main.c),$(B)/bin/holdfastd) $(if $(wildcard cli/main.c),$(B)/bin/holdfast) \
-            $(B)/bin/holdfast-work $(B)/bin/holdfast-manager $(B)/bin/holdfast-ocf \
+            $(B)/bin/holdfast-work $(B)/bin/holdfast-once $(B)/bin/holdfast-manager $(B)/bin/holdfast-ocf \
             $(if $(wildcard ctl/channel/main.c),$(B)/bin/holdfast-channel) \
             $(if $(wildcard ctl/site/main.c),$(B)/bin/holdfast-site) \
             $(if $(wildcard ctl/etcd/main.c),$(B)/bin/holdfast-etcd) \
@@ -151,7 +151,9 @@ all: $(PROGRAMS) ##! build the programs (default), into build/bin
 
 link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(PKG_LIBS) $(1)
-$(B)/bin/holdfastd: $(B)/obj/agent/main.o $(call lib,$(AGENT) report store config proc resource monitor fence ctl/site ctl/channel ctl net hb core core/events util) | $(B)/bin/holdfast-work
+$(B)/bin/holdfastd: $(B)/obj/agent/main.o $(call lib,$(AGENT) report store config proc resource monitor fence ctl/site ctl/channel ctl net hb core core/events util) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
+	$(call link,$(EXPAT_LIBS))
+$(B)/bin/holdfast-once: $(B)/obj/agent/main_once.o $(call lib,agent agent/api store config resource proc ctl net hb core core/events util)
 	$(call link,$(EXPAT_LIBS))
 $(B)/bin/holdfast-work: $(B)/obj/agent/main_work.o $(call lib,$(AGENT) monitor config resource proc net ctl core core/events util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))

@@ -120,9 +120,6 @@ static inline struct agent *agent_of(struct host *host)
 /* start.c: everything is logged there; *ret_exit is an enum agent_exit. */
 int agent_new(const struct agent_options *options, struct agent **ret);
 struct agent *agent_free(struct agent *agent);
-/* The agent that runs here ends for one of this build, which goes on where it was: the groups keep
- * running (holdfastd --hand-over). */
-int agent_hand_over(const char *config_path);
 /* Removes what a dead agent left on the interfaces (holdfastd --cleanup). */
 int agent_cleanup(const char *config_path);
 

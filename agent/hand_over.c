@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* holdfastd --hand-over, for packages that were just upgraded: whoever runs here ends as if it was
  * killed, and the service manager starts this version, which goes on (docs/kernel.md, K16). */
-#include "agent/agent.h"
+#include "agent/once.h"
 #include "agent/resume.h"
 #include "agent/work.h"
 
@@ -71,7 +71,7 @@ static enum next await_next(const char *run_directory, const struct resume_left 
 }
 
 /* No hand-over if the file was edited: the next agent would begin anew, and the groups with it. */
-static int hand_over(const char *run_directory, uint64_t config)
+int agent_hand_over(const char *run_directory, uint64_t config)
 {
 	struct resume_left former = {0};
 	const char *refused = resume_look(run_directory, &former);
@@ -129,17 +129,4 @@ static int hand_over(const char *run_directory, uint64_t config)
 	log_notice("version %s of holdfastd has taken over. The groups of this node kept running",
 		   HOLDFAST_VERSION);
 	return 0;
-}
-
-int agent_hand_over(const char *config_path)
-{
-	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-	_cleanup_free_ char *text = NULL;
-	struct config *config = NULL;
-	int r = report ? agent_load_config(config_path, &config, report, &text) : -ENOMEM;
-
-	if (r >= 0)
-		r = hand_over(config->run_directory, config->hash);
-	(void)config_free(config);
-	return r;
 }

@@ -6,11 +6,13 @@
 #include "agent/guard/power.h"
 #include "agent/machine/realtime.h"
 #include "agent/api/script.h"
+#include "agent/once.h"
+#include "agent/resume.h"
 #include "agent/guard/watchdog.h"
 
 #include "util/file.h"
 #include "util/log.h"
-#include "util/parse.h"
+#include "util/program.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -35,7 +37,7 @@ struct arguments {
 	enum action action;
 	struct agent_options agent;
 	char *const *argv;
-	struct state_reset_options reset;
+	char *epoch, *incarnation, *lease; /* of --reset-state, as they were typed */
 };
 
 static const char usage[] =
@@ -104,13 +106,6 @@ __attribute__((format(printf, 1, 2))) static int bad_usage(const char *format, .
 	return -EINVAL;
 }
 
-static int take_number(const char *name, uint64_t *ret)
-{
-	if (parse_u64(optarg, 1, EPOCH_MAX, ret) < 0)
-		return bad_usage("--%s needs a positive number", name);
-	return 0;
-}
-
 /* One option that has a value or chooses an action. */
 static int take_option(int option, struct arguments *a)
 {
@@ -140,13 +135,13 @@ static int take_option(int option, struct arguments *a)
 		a->action = ACTION_RESET;
 		return 0;
 	case OPTION_EPOCH:
-		return take_number("epoch", &a->reset.epoch);
+		a->epoch = optarg;
+		return 0;
 	case OPTION_INCARNATION:
-		return take_number("incarnation", &a->reset.incarnation);
+		a->incarnation = optarg;
+		return 0;
 	case OPTION_LEASE:
-		if (parse_duration_us(optarg, &a->reset.lease_max_us) < 0 ||
-		    a->reset.lease_max_us == 0)
-			return bad_usage("--lease needs a duration like 2s, not \"%s\"", optarg);
+		a->lease = optarg;
 		return 0;
 	case 'V':
 		a->action = ACTION_VERSION;
@@ -171,48 +166,10 @@ static int parse_arguments(int argc, char **argv, struct arguments *a)
 	}
 	if (optind < argc)
 		return bad_usage("unexpected argument \"%s\"", argv[optind]);
-	if (a->action == ACTION_RESET &&
-	    (!a->reset.epoch || !a->reset.incarnation || !a->reset.lease_max_us))
+	if (a->action == ACTION_RESET && (!a->epoch || !a->incarnation || !a->lease))
 		return bad_usage("%s", "--reset-state needs --epoch, --incarnation and --lease: "
 				       "holdfastd(8) says where to find them");
 	return 0;
-}
-
-static int reset_state(const struct config *config, const struct state_reset_options *known)
-{
-	_cleanup_free_ struct durable_state *state = calloc(1, sizeof *state);
-	char error[STORE_ERROR_SIZE] = "";
-	int r;
-
-	if (!state)
-		return AGENT_EXIT_FAILURE;
-	r = state_reset(config->state_directory, NULL, known, state, error);
-	if (r < 0) {
-		log_err("%s", error[0] ? error : strerror(-r));
-		/* a sound file: there is nothing to recover */
-		return r == -EEXIST ? AGENT_EXIT_USAGE : agent_exit_code(r);
-	}
-	log_notice("wrote a new state file (incarnation %" PRIu64 ", epoch %" PRIu64
-		   "). To start this node: systemctl start holdfast",
-		   state->incarnation, state->epoch_reserve);
-	return AGENT_EXIT_OK;
-}
-
-static int reset(const struct arguments *a)
-{
-	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-	_cleanup_free_ char *text = NULL;
-	struct config *config = NULL;
-	int r, code;
-
-	if (!report)
-		return AGENT_EXIT_FAILURE;
-	r = agent_load_config(a->agent.config_path, &config, report, &text);
-	if (r < 0)
-		return agent_exit_code(r);
-	code = reset_state(config, &a->reset);
-	(void)config_free(config);
-	return code;
 }
 
 /* In the place of this process, with the same arguments: what the service manager watches stays. */
@@ -248,13 +205,35 @@ static int run(const struct arguments *a)
 	return code == AGENT_EXIT_AGAIN ? run_again(a->argv) : code;
 }
 
+/* Becomes holdfast-once (agent/once.h). Returns only if that fails. */
+static void become_once(char **argv)
+{
+	char path[PATH_MAX];
+	int r = program_find(ONCE_PROGRAM, path);
+
+	argv[0] = (char *)ONCE_PROGRAM;
+	if (r >= 0 && execv(path, argv) < 0)
+		r = -errno;
+	log_err("cannot run " ONCE_PROGRAM ": %s. Install Holdfast again", strerror(-r));
+}
+
+static int run_once(const char *option, const struct arguments *a)
+{
+	char form[ONCE_FORM_SIZE];
+	char *argv[] = {NULL,	  (char *)option, form,	    (char *)a->agent.config_path,
+			a->epoch, a->incarnation, a->lease, NULL};
+
+	(void)snprintf(form, sizeof form, ONCE_FORM, resume_form());
+	become_once(argv);
+	return AGENT_EXIT_FAILURE;
+}
+
 /* Programs of their own that go with the daemon: the first argument names one, the rest is its. */
 static const struct {
 	const char *option;
 	int (*main)(int argc, char **argv);
 } tools[] = {
 	{"--power", power_main},
-	{"--script", script_main},
 	{"--fence", fence_tool_main},
 	{"--kernel-detach", kernel_detach_main},
 };
@@ -266,6 +245,11 @@ int main(int argc, char **argv)
 	log_set_name("holdfastd");
 	if (file_open_standard() < 0)
 		return AGENT_EXIT_FAILURE;
+	/* The agent must not look for a program, since a disk may hang: this child of it does. */
+	if (argc > 1 && strcmp(argv[1], "--script") == 0) {
+		become_once(argv);
+		return SCRIPT_REFUSAL_EXEC;
+	}
 	for (size_t i = 0; argc > 1 && i < sizeof tools / sizeof *tools; i++)
 		if (strcmp(argv[1], tools[i].option) == 0)
 			return tools[i].main(argc - 1, argv + 1);
@@ -282,9 +266,9 @@ int main(int argc, char **argv)
 	case ACTION_CLEANUP:
 		return agent_exit_code(agent_cleanup(a.agent.config_path));
 	case ACTION_HAND_OVER:
-		return agent_exit_code(agent_hand_over(a.agent.config_path));
+		return run_once("--hand-over", &a);
 	case ACTION_RESET:
-		return reset(&a);
+		return run_once("--reset-state", &a);
 	case ACTION_RUN:
 		return run(&a);
 	default:

@@ -80,6 +80,13 @@ static struct head head_of_build(void)
 			     .kernel = hb_kernel_form()};
 }
 
+uint64_t resume_form(void)
+{
+	const struct head build = head_of_build();
+
+	return hash64(HASH64_INIT, &build, offsetof(struct head, config));
+}
+
 /* 0: not known. */
 static uint64_t boot_id(void)
 {

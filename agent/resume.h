@@ -71,6 +71,9 @@ bool resume_is_due(const char *run_directory);
 
 /* ---- holdfastd --hand-over ---- */
 
+/* A hash of all by which a build decides whether it can go on with the memory of another one. */
+uint64_t resume_form(void);
+
 struct resume_left {
 	pid_t pid;	     /* of the agent that runs */
 	uint64_t config;     /* hash of what is in force there */

@@ -9,15 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 
-bool script_name_valid(const char *name)
-{
-	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				      "0123456789_-.";
-	size_t n = strlen(name);
-
-	return n > 0 && n <= SCRIPT_NAME_MAX && name[0] != '.' && strspn(name, allowed) == n;
-}
-
 const char *script_refusal_to_string(int code)
 {
 	switch ((enum script_refusal)code) {

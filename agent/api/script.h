@@ -5,10 +5,13 @@
 /*
  * `holdfast script run`: programs of the script directory, run by order of a client and never by
  * path. What must be looked at on a disk (is it a regular file of root that nobody else may write)
- * is looked at by the new process, `holdfastd --script`, which then becomes the script.
+ * is looked at by the new process, `holdfastd --script`, which becomes holdfast-once for that, and
+ * then the script.
  */
 
 #include "agent/api/api.h"
+
+#include <string.h>
 
 #define SCRIPT_TIMEOUT_S     180 /* if the client names none */
 #define SCRIPT_TIMEOUT_MAX_S 86400
@@ -28,7 +31,15 @@ void ctl_script_run(struct ctl_call *call, json_t *parameters, void *userdata);
 bool scripts_gone(struct api *api, const struct ctl_call *call);
 
 /* A plain file name: letters, digits, '.', '_' and '-', and no '.' in front. */
-bool script_name_valid(const char *name);
+static inline bool script_name_valid(const char *name)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				      "0123456789_-.";
+	size_t n = strlen(name);
+
+	return n > 0 && n <= SCRIPT_NAME_MAX && name[0] != '.' && strspn(name, allowed) == n;
+}
+
 const char *script_refusal_to_string(int code); /* NULL: it is none */
 
 /*

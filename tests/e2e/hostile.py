@@ -671,6 +671,8 @@ def reset_state(tag):
         for wrong in ([], args[:4], ['--epoch', '0', *args[2:]], [*args[:5], '0'], ['--epoch', '99999999999999999999', *args[2:]]):
             r = sh(*tool, *wrong, check=False)
             check(r.returncode == 64 and r.stderr.strip(), f'{wrong}: exit {r.returncode}: {r.stderr}')
+        r = sh(os.path.join(BIN, 'holdfast-once'), '--reset-state', '0' * 16, config, '1', '1', '1s', check=False)
+        check(r.returncode == 1 and 'another version' in r.stderr, f'for another build: exit {r.returncode}: {r.stderr}')
         run_refused(c, 'damaged', ['--node', 'n3', '--config', config], 65, 'reset-state', node='n3')
         time.sleep(1)  # longer than the lease
         seen = [c.status(n) for n in ('n1', 'n2')]

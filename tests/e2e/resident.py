@@ -28,7 +28,7 @@ def orders(c):
 def begin(c, *programs):
     """n1 runs copies of these programs, in the folder bin."""
     os.makedirs(f'{c.dir}/bin', exist_ok=True)
-    for name in ('holdfastd', 'holdfast-channel', 'holdfast-manager', *programs):
+    for name in ('holdfastd', 'holdfast-channel', 'holdfast-manager', 'holdfast-once', *programs):
         shutil.copy(f'{BIN}/{name}', f'{c.dir}/bin')
     c.programs['n1'] = f'{c.dir}/bin'
     c.up().ready('app')

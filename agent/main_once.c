@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* holdfast-once: it speaks as holdfastd, whose place it has taken (agent/once.h). */
+#include "agent/api/script.h"
+#include "agent/load.h"
+#include "agent/once.h"
+#include "agent/resume.h"
+#include "include/store.h"
+
+#include "util/log.h"
+#include "util/parse.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+enum argument { OPTION = 1, FORM, CONFIG, EPOCH, INCARNATION, LEASE, ARGUMENTS };
+
+/* False: one of them is wrong, and that has been said. */
+static bool read_known(char *const *argv, struct state_reset_options *ret)
+{
+	if (parse_u64(argv[EPOCH], 1, EPOCH_MAX, &ret->epoch) < 0)
+		(void)fputs("holdfastd: --epoch needs a positive number\n", stderr);
+	else if (parse_u64(argv[INCARNATION], 1, EPOCH_MAX, &ret->incarnation) < 0)
+		(void)fputs("holdfastd: --incarnation needs a positive number\n", stderr);
+	else if (parse_duration_us(argv[LEASE], &ret->lease_max_us) < 0 || ret->lease_max_us == 0)
+		(void)fprintf(stderr, "holdfastd: --lease needs a duration like 2s, not \"%s\"\n",
+			      argv[LEASE]);
+	else
+		return true;
+	(void)fputs("Try 'holdfastd --help'.\n", stderr);
+	return false;
+}
+
+static int reset_state(const struct config *config, const struct state_reset_options *known)
+{
+	_cleanup_free_ struct durable_state *state = calloc(1, sizeof *state);
+	char error[STORE_ERROR_SIZE] = "";
+	int r;
+
+	if (!state)
+		return AGENT_EXIT_FAILURE;
+	r = state_reset(config->state_directory, NULL, known, state, error);
+	if (r < 0) {
+		log_err("%s", error[0] ? error : strerror(-r));
+		/* a sound file: there is nothing to recover */
+		return r == -EEXIST ? AGENT_EXIT_USAGE : agent_exit_code(r);
+	}
+	log_notice("wrote a new state file (incarnation %" PRIu64 ", epoch %" PRIu64
+		   "). To start this node: systemctl start holdfast",
+		   state->incarnation, state->epoch_reserve);
+	return AGENT_EXIT_OK;
+}
+
+/* `known` NULL: the hand-over. */
+static int work(const char *config_path, const struct state_reset_options *known)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = NULL;
+	struct config *config = NULL;
+	int r = report ? agent_load_config(config_path, &config, report, &text) : -ENOMEM, code;
+
+	if (r < 0)
+		return agent_exit_code(r);
+	code = known ? reset_state(config, known)
+		     : agent_exit_code(agent_hand_over(config->run_directory, config->hash));
+	(void)config_free(config);
+	return code;
+}
+
+int main(int argc, char **argv)
+{
+	const char *option = argc > OPTION ? argv[OPTION] : "";
+	struct state_reset_options known = {0};
+	char form[ONCE_FORM_SIZE];
+
+	log_set_name("holdfastd");
+	if (strcmp(option, "--script") == 0)
+		return script_main(argc - 1, argv + 1);
+	(void)snprintf(form, sizeof form, ONCE_FORM, resume_form());
+	if (argc > CONFIG && strcmp(argv[FORM], form) != 0) {
+		log_err(ONCE_PROGRAM " is of another version than holdfastd, and changes nothing. "
+				     "Install Holdfast again");
+		return AGENT_EXIT_FAILURE;
+	}
+	if (argc > CONFIG && strcmp(option, "--hand-over") == 0)
+		return work(argv[CONFIG], NULL);
+	if (argc == ARGUMENTS && strcmp(option, "--reset-state") == 0)
+		return read_known(argv, &known) ? work(argv[CONFIG], &known) : AGENT_EXIT_USAGE;
+	(void)fputs(ONCE_PROGRAM " is a part of holdfastd(8), which starts it\n", stderr);
+	return AGENT_EXIT_USAGE;
+}

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_ONCE_H
+#define HF_AGENT_ONCE_H
+
+/*
+ * What holdfastd is told to do once, and no running agent needs, is done by another program, which
+ * takes the place of that process:
+ *
+ *   holdfast-once --hand-over FORM CONFIG
+ *   holdfast-once --reset-state FORM CONFIG EPOCH INCARNATION LEASE
+ *   holdfast-once --script ...        agent/api/script.h
+ *
+ * FORM is resume_form() of that holdfastd: the program judges in its name whether it could go on.
+ * An agent that was not handed over yet starts scripts by a newer program, so the arguments of
+ * --script must stay as they are.
+ */
+
+#include <inttypes.h>
+
+#define ONCE_PROGRAM   "holdfast-once"
+#define ONCE_FORM      "%016" PRIx64
+#define ONCE_FORM_SIZE 17
+
+/* The agent that runs here ends for one of this build, which goes on where it was: the groups keep
+ * running. `config`: the hash of the file, which that one will read. -errno. */
+int agent_hand_over(const char *run_directory, uint64_t config);
+
+#endif
