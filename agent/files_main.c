@@ -20,6 +20,7 @@
 #include <sys/stat.h>
 
 #define TEXT_MAX	 (1024 * 1024)
+#define INPUT_MAX	 (3 * (TEXT_MAX + 1))
 #define REPLY_TIMEOUT_US (10 * USEC_PER_SEC)
 
 /* ---- the shared memory ---- */
@@ -107,8 +108,61 @@ static void try_deciders(const struct config *config, unsigned int deciders,
 	}
 }
 
+/* How many lines of `text` are also in `other`; the first one. */
+static unsigned int count_common(const char *text, const char *other, const char **first)
+{
+	unsigned int count = 0;
+
+	for (size_t n; *text; text += n + (text[n] == '\n')) {
+		const char *at = other;
+
+		n = strcspn(text, "\n");
+		while (*at && (strncmp(at, text, n) != 0 || (at[n] != '\n' && at[n])))
+			at += strcspn(at, "\n") + (at[strcspn(at, "\n")] == '\n');
+		if (!*at || n == 0)
+			continue;
+		if (count++ == 0)
+			*first = text;
+	}
+	return count;
+}
+
+/* What a file that people bring is compared with. */
+struct past {
+	const char *generation, *in_force, *former;
+};
+
+/* Rule C9: warns if `config` takes back something that the last change made. */
+static void check_return(const struct config *config, const struct past *past,
+			 struct config_report *report)
+{
+	_cleanup_free_ struct config_report *ignored = calloc(1, sizeof *ignored);
+	_cleanup_free_ char *back = NULL, *to = NULL;
+	struct config *in_force = NULL, *former = NULL;
+	const char *first = "";
+	unsigned int n = 0;
+
+	if (ignored && config_load_text("the file", past->in_force, &in_force, ignored) >= 0 &&
+	    config_load_text("the former file", past->former, &former, ignored) >= 0 &&
+	    former->hash != in_force->hash) {
+		back = config_differences(in_force, former);
+		to = config_differences(in_force, config);
+	}
+	if (back && to)
+		n = count_common(to, back, &first);
+	if (n)
+		config_report_warning(
+			report, 0,
+			"it takes back what configuration %s changed (%u of the differences, such "
+			"as: %.*s). If it is an old copy, begin with a new one: "
+			"holdfast config export",
+			past->generation, n, (int)strcspn(first, "\n"), first);
+	(void)config_free(in_force);
+	(void)config_free(former);
+}
+
 /* "w LINE TEXT" or "e LINE TEXT" for each thing that this machine has or has not. */
-static char *look_around(const char *text, unsigned int deciders)
+static char *look_around(const char *text, unsigned int deciders, const struct past *past)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
@@ -120,6 +174,8 @@ static char *look_around(const char *text, unsigned int deciders)
 		return NULL;
 	if (report && config_load_text("the new file", text, &config, report) >= 0) {
 		memset(report, 0, sizeof *report); /* the agent has reported the text's problems */
+		if (past)
+			check_return(config, past, report);
 		try_deciders(config, deciders, report);
 		if (!(deciders & DECIDER_DISK))
 			config_check_quorum_device(config, report);
@@ -132,15 +188,28 @@ static char *look_around(const char *text, unsigned int deciders)
 	return fclose(out) == 0 ? found : NULL;
 }
 
-static int keep(char *const *args, char *text)
+static int keep_and_look(char *const *args, const char *text, const struct past *past)
 {
 	_cleanup_free_ char *found = NULL;
 	int r = put(args[0], CONFIG_PENDING, text);
 
 	if (r < 0)
 		return fail("cannot write %s in %s: %s", CONFIG_PENDING, args[0], strerror(-r));
-	found = look_around(text, (unsigned int)strtoul(args[1], NULL, 10));
+	found = look_around(text, (unsigned int)strtoul(args[1], NULL, 10), past);
 	return found && answer(found, strlen(found)) >= 0 ? 0 : fail("no memory");
+}
+
+static int keep(char *const *args, char *text)
+{
+	return keep_and_look(args, text, NULL);
+}
+
+static int keep_of_people(char *const *args, char *text)
+{
+	const char *in_force = strchr(text, '\0') + 1;
+
+	return keep_and_look(args, text,
+			     &(struct past){args[2], in_force, strchr(in_force, '\0') + 1});
 }
 
 static int forget(char *const *args, char *)
@@ -326,14 +395,15 @@ int files_main(int argc, char **argv)
 		const char *verb;
 		size_t n;
 		int (*run)(char *const *args, char *text);
-	} verbs[] = {{"keep", 2, keep},	       {"forget", 1, forget}, {"install", 5, install},
-		     {"hash", 1, hash_file},   {"fetch", 3, fetch},   {"missing", 0, find_missing},
-		     {"change", 5, change}};
+	} verbs[] = {{"keep", 2, keep},	      {"forget", 1, forget},
+		     {"install", 5, install}, {"hash", 1, hash_file},
+		     {"fetch", 3, fetch},     {"missing", 0, find_missing},
+		     {"change", 5, change},   {"keep", 3, keep_of_people}};
 	_cleanup_free_ char *text = NULL;
 	size_t n;
 
 	if (lseek(STDIN_FILENO, 0, SEEK_SET) < 0 ||
-	    file_read_all(STDIN_FILENO, TEXT_MAX, &text, &n) < 0)
+	    file_read_all(STDIN_FILENO, INPUT_MAX, &text, &n) < 0)
 		return fail("no memory");
 	for (size_t i = 0; argc > 1 && i < sizeof verbs / sizeof *verbs; i++)
 		if (strcmp(argv[1], verbs[i].verb) == 0 && (size_t)argc - 2 == verbs[i].n)

@@ -217,10 +217,19 @@ static void on_kept(void *userdata, bool ok, const char *answer, size_t)
 	kept(a->kept_userdata, ok, answer);
 }
 
+/* Only what agents write is new. False without memory to know it. */
+static bool is_by_people_same(const char *a, const char *b)
+{
+	_cleanup_free_ char *one = config_join(a, MANAGED_BEGIN);
+	_cleanup_free_ char *other = config_join(b, MANAGED_BEGIN);
+
+	return one && other && strcmp(one, other) == 0;
+}
+
 static int keep(struct apply *a)
 {
-	char deciders[12];
-	const struct files_job job = {
+	char deciders[12], generation[24];
+	struct files_job job = {
 		.lane = FILES_DISK,
 		.limit_us = DISK_LIMIT_US,
 		.args = {"keep", a->host->config->state_directory, deciders},
@@ -229,10 +238,20 @@ static int keep(struct apply *a)
 		.done = on_kept,
 		.userdata = a,
 	};
+	_cleanup_free_ char *texts = NULL;
 	int r;
 
 	(void)snprintf(deciders, sizeof deciders, "%u",
 		       config_new_deciders(a->host->config, a->pending));
+	if (a->former && !is_by_people_same(a->text, a->pending_text)) { /* it may be an old copy */
+		(void)snprintf(generation, sizeof generation, "%" PRIu64, a->generation);
+		r = asprintf(&texts, "%s%c%s%c%s", a->pending_text, '\0', a->text, '\0', a->former);
+		if (r < 0)
+			return -ENOMEM;
+		job.args[3] = generation;
+		job.text = texts;
+		job.n = (size_t)r;
+	}
 	r = files_run(a->files, &job);
 	if (r >= 0)
 		a->keeps++;
@@ -309,15 +328,6 @@ static void write_file(struct apply *a, ha_time now);
 bool apply_is_due(const struct apply *a, ha_time now)
 {
 	return a->due && ha_time_reached(a->due_at, now);
-}
-
-/* Only what agents write is new. False without memory to know it. */
-static bool is_by_people_same(const char *a, const char *b)
-{
-	_cleanup_free_ char *one = config_join(a, MANAGED_BEGIN);
-	_cleanup_free_ char *other = config_join(b, MANAGED_BEGIN);
-
-	return one && other && strcmp(one, other) == 0;
 }
 
 static void on_handed_on(void *userdata, bool ok, const char *answer)

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/*
- * What people do to the file beside `config apply` (rule C9): a file that was changed by hand and
- * is not in force, and one that takes back what somebody else has changed since it was copied.
- */
+/* A file that people have changed by hand, and that is not in force (rule C9). */
 #include "agent/apply/apply.h"
 
 #include "agent/files/files.h"
@@ -10,7 +7,6 @@
 #include "util/log.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
@@ -76,51 +72,6 @@ void apply_watch_file(struct apply *a)
 
 /* ---- a file that is applied ---- */
 
-/* How many lines of `text` are also in `other`; the first one. */
-static unsigned int count_common(const char *text, const char *other, const char **first)
-{
-	unsigned int count = 0;
-
-	for (size_t n; *text; text += n + (text[n] == '\n')) {
-		const char *at = other;
-
-		n = strcspn(text, "\n");
-		while (*at && (strncmp(at, text, n) != 0 || (at[n] != '\n' && at[n])))
-			at += strcspn(at, "\n") + (at[strcspn(at, "\n")] == '\n');
-		if (!*at || n == 0)
-			continue;
-		if (count++ == 0)
-			*first = text;
-	}
-	return count;
-}
-
-/* Warns if the pending configuration takes back something that the last change made. */
-static void check_return(const struct apply *a, struct config_report *report)
-{
-	_cleanup_free_ struct config_report *ignored = calloc(1, sizeof *ignored);
-	_cleanup_free_ char *back = NULL, *to = NULL;
-	struct config *former = NULL;
-	const char *first = "";
-	unsigned int n = 0;
-
-	if (!a->former || !ignored ||
-	    config_load_text("the former file", a->former, &former, ignored) < 0)
-		return;
-	back = config_differences(a->host->config, former);
-	to = config_differences(a->host->config, a->pending);
-	if (back && to && former->hash != a->host->config->hash)
-		n = count_common(to, back, &first);
-	if (n)
-		config_report_warning(
-			report, 0,
-			"it takes back what configuration %" PRIu64 " changed (%u of the "
-			"differences, such as: %.*s). If it is an old copy, begin with a new one: "
-			"holdfast config export",
-			a->generation, n, (int)strcspn(first, "\n"), first);
-	(void)config_free(former);
-}
-
 void apply_check_edits(const struct apply *a, struct config_report *report)
 {
 	if (a->edited && a->file_hash != a->pending->hash)
@@ -128,5 +79,4 @@ void apply_check_edits(const struct apply *a, struct config_report *report)
 				      "%s was changed by hand on this node. That is not in force, "
 				      "and is replaced now",
 				      a->path);
-	check_return(a, report);
 }

@@ -9,6 +9,9 @@
  *
  *   keep DIRECTORY DECIDERS     text -> DIRECTORY/config.pending; answers what it found, also of
  *                               those of enum config_decider, which are asked (rule C8)
+ *   keep DIRECTORY DECIDERS GENERATION
+ *                               the same, and warns of an old copy (rule C9): behind the text, each
+ *                               after a NUL, stand the one in force and the one before that
  *   forget DIRECTORY            removes it
  *   install DIRECTORY CONFIG GENERATION HASH WALL
  *                               text -> CONFIG (the former one stays as CONFIG.previous),
@@ -27,11 +30,7 @@
 #define CONFIG_APPLIED	    "config.applied"
 #define CONFIG_MANAGED_FILE "config.managed"
 
-enum files_lane {
-	FILES_DISK,
-	FILES_NETWORK,
-	FILES_LANES_
-}; /* of each one job at a time */
+enum files_lane { FILES_DISK, FILES_NETWORK, FILES_LANES_ }; /* of each one job at a time */
 
 #define FILES_ARGS_MAX 6
 
