@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Members of any JSON object that goes over the socket (include/status.h). */
+#include "include/status.h"
+
+#include "util/utf8.h"
+
+#include <string.h>
+
+/* ---- writing ---- */
+
+json_t *status_text(const char *text)
+{
+	_cleanup_free_ char *copy = text ? strdup(text) : NULL;
+	uint32_t code;
+	size_t n;
+
+	if (!text)
+		return json_null();
+	if (!copy)
+		return NULL;
+	for (char *s = copy; *s; s += n) {
+		n = utf8_next(s, strnlen(s, 4), &code);
+		if (n == 0) {
+			*s = '?';
+			n = 1;
+		}
+	}
+	return json_string_nocheck(copy);
+}
+
+/* ---- reading ---- */
+
+const char *field_string(const json_t *object, const char *name)
+{
+	const char *s = json_string_value(json_object_get(object, name));
+
+	return s ? s : "";
+}
+
+bool field_is(const json_t *object, const char *name, const char *text)
+{
+	return strcmp(field_string(object, name), text) == 0;
+}
+
+json_int_t field_integer(const json_t *object, const char *name)
+{
+	return json_integer_value(json_object_get(object, name));
+}
+
+double field_number(const json_t *object, const char *name)
+{
+	return json_number_value(json_object_get(object, name));
+}
+
+bool field_bool(const json_t *object, const char *name)
+{
+	return json_is_true(json_object_get(object, name));
+}
+
+/* jansson takes NULL for an empty array or object everywhere. */
+const json_t *field_array(const json_t *object, const char *name)
+{
+	const json_t *array = json_object_get(object, name);
+
+	return json_is_array(array) ? array : NULL;
+}
+
+const json_t *field_object(const json_t *object, const char *name)
+{
+	const json_t *member = json_object_get(object, name);
+
+	return json_is_object(member) ? member : NULL;
+}
+
+json_t *field_find(const json_t *object, const char *name, const char *wanted)
+{
+	json_t *row;
+
+	field_each (row, object, name)
+		if (field_is(row, "name", wanted))
+			break;
+	return row;
+}
+
+bool names_have(const json_t *names, const char *name)
+{
+	const char *text;
+
+	for (size_t i = 0; (text = json_string_value(json_array_get(names, i))); i++)
+		if (strcmp(text, name) == 0)
+			return true;
+	return false;
+}
