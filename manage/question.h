@@ -123,5 +123,8 @@ status_row status_volume, status_database;
 /* command.c, events.c, settings.c, explain.c */
 question_fn answer_command, answer_events, answer_config, answer_settings;
 question_fn answer_explain, answer_failovers;
+/* An event as clients get it, by the names of its time, which may stand for something else by
+ * now. */
+json_t *event_to_json(const struct event_record *record);
 
 #endif

@@ -10,8 +10,6 @@
 #include "include/config.h"
 #include "include/store.h"
 
-#include <jansson.h>
-
 /* Keeps the names that `names` has now. The longest lists of nodes do not fit whole. */
 void names_keep(struct event_record *record, const struct event_names *names);
 /* For event_format(); good for as long as the record. */
@@ -24,8 +22,5 @@ typedef uint16_t names_find(void *userdata, enum names_kind kind, const char *na
 void names_translate(struct event_record *record, names_find *find, void *userdata);
 /* The event as it would be told in this configuration; what that lacks is "none". */
 struct event names_now(const struct event_record *record, const struct config *config);
-/* An event as clients get it, by the names of its time, which may stand for something else by
- * now. */
-json_t *event_to_json(const struct event_record *record);
 
 #endif
