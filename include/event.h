@@ -5,7 +5,7 @@
 /*
  * Events: every automatic action and every change of state leaves one (invariant I6). Ids are
  * stable for ever: a new event gets a new number, a retired number is never used again. The
- * table behind event_info() is the catalogue; docs/man/holdfast-events.7 is made from it.
+ * table behind event_info() is the catalogue; docs/man/holdfast-events.7 explains each row.
  */
 
 #include "include/cluster.h"
@@ -329,7 +329,6 @@ struct event_info {
 	const char *name;    /* "node-silent": stable, for machines */
 	const char *arg[4];  /* what each argument is, NULL for unused */
 	const char *message; /* template, see event_format() */
-	const char *meaning; /* one sentence for the manual */
 };
 
 /* The catalogue row of an id; NULL if there is none. The rows are static. */

@@ -84,8 +84,6 @@ TEST(every_id_has_its_row)
 static void check_row(const struct event_info *row)
 {
 	assert_true(row->severity < EVENT_SEVERITY_COUNT_);
-	assert_true(strlen(row->meaning) > 10);
-	assert_int_equal(row->meaning[strlen(row->meaning) - 1], '.');
 	for (size_t i = 0; i < 3; i++)
 		assert_false(row->arg[i + 1] && !row->arg[i]);
 	for (const char *s = strchr(row->message, '{'); s; s = strchr(s + 1, '{')) {

@@ -1,21 +1,26 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * docs/man/holdfast-events.7 is printed from the catalogue; this fails when the two differ.
- *   build/test/test_event_man --print >docs/man/holdfast-events.7
+ * docs/man/holdfast-events.7 says what each event means. All else in it is printed from here and
+ * from the catalogue; this fails when the two differ, or an event has no meaning there. To mend it:
+ *   build/test/test_event_man --write
  */
 #include "include/event.h"
 #include "tests/unit/test.h"
+#include "util/file.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define PAGE "docs/man/holdfast-events.7"
+#define PAGE	 "docs/man/holdfast-events.7"
+#define PAGE_MAX (1024 * 1024)
+
+static char *page; /* as it is */
 
 static const char *const head =
 	".\\\" SPDX-License-Identifier: GPL-3.0-or-later\n"
-	".\\\" Printed by tests/unit/test_event_man.c from core/events/catalogue.c: edit that.\n"
+	".\\\" Edit only what an event means: tests/unit/test_event_man.c prints the rest.\n"
 	".Dd November 24, 2025\n"
 	".Dt HOLDFAST-EVENTS 7\n"
 	".Os\n"
@@ -104,12 +109,27 @@ static void print_text(FILE *f, const char *s)
 	(void)fputc('\n', f);
 }
 
+/* The lines between the head of its entry and its message; their length, 0: there is no entry. */
+static int find_meaning(const struct event_info *row, const char **ret)
+{
+	char mark[32];
+	const char *entry, *end;
+
+	(void)snprintf(mark, sizeof mark, "\n.It %u Sy ", row->id);
+	entry = strstr(page, mark);
+	end = entry ? strstr(entry, "\n.br\nMessage:\n") : NULL;
+	*ret = end ? strchr(entry + 1, '\n') + 1 : "";
+	return end ? (int)(end + 1 - *ret) : 0;
+}
+
 static void print_row(FILE *f, const struct event_info *row)
 {
+	const char *meaning;
+	int n = find_meaning(row, &meaning);
+
 	(void)fprintf(f, ".It %u Sy %s Pq %s\n", row->id, row->name,
 		      event_severity_to_string(row->severity));
-	print_text(f, row->meaning);
-	(void)fprintf(f, ".br\nMessage:\n");
+	(void)fprintf(f, "%.*s.br\nMessage:\n", n, meaning);
 	print_text(f, row->message);
 	for (size_t i = 0; i < 4 && row->arg[i]; i++) {
 		(void)fprintf(f, ".br\nArgument %zu:\n", i);
@@ -146,32 +166,44 @@ static void print_page(FILE *f)
 
 TEST(page_is_up_to_date)
 {
-	char *want = NULL, *have;
-	size_t n = 0, got;
+	char *want = NULL;
+	size_t n = 0;
 	FILE *f = open_memstream(&want, &n);
 
 	assert_non_null(f);
 	print_page(f);
 	assert_int_equal(fclose(f), 0);
-	f = fopen(PAGE, "re");
-	if (!f)
-		fail_msg("cannot open %s", PAGE);
-	have = calloc(1, n + 2);
-	assert_non_null(have);
-	got = fread(have, 1, n + 1, f);
-	(void)fclose(f);
-	if (got != n || memcmp(have, want, n) != 0)
-		fail_msg("%s differs from the catalogue: run build/test/test_event_man --print >%s",
-			 PAGE, PAGE);
-	free(have);
+	if (strcmp(page, want) != 0)
+		fail_msg("%s differs from the catalogue: run build/test/test_event_man --write",
+			 PAGE);
 	free(want);
+}
+
+TEST(each_event_has_a_meaning)
+{
+	const struct event_info *row;
+
+	for (size_t i = 0; (row = event_info_at(i)); i++) {
+		const char *meaning;
+		int n = find_meaning(row, &meaning);
+
+		if (n <= 11 || meaning[n - 2] != '.')
+			fail_msg("%s needs a sentence on what %s means", PAGE, row->name);
+	}
 }
 
 int main(int argc, char **argv)
 {
-	if (argc == 2 && !strcmp(argv[1], "--print")) {
-		print_page(stdout);
-		return fflush(stdout) == 0 ? 0 : 1;
+	FILE *f;
+
+	if (file_load(PAGE, PAGE_MAX, &page, &(size_t){0}, &(mode_t){0}) < 0) {
+		(void)fputs("cannot read " PAGE "\n", stderr);
+		return 1;
 	}
-	return tests_run(NULL, NULL);
+	if (argc != 2 || strcmp(argv[1], "--write") != 0)
+		return tests_run(NULL, NULL);
+	f = fopen(PAGE, "we");
+	if (f)
+		print_page(f);
+	return f && fclose(f) == 0 ? 0 : 1;
 }
