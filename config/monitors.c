@@ -6,8 +6,7 @@
 static const struct config_key fip_keys[] = {
 	{KEY("resource", watched), .required = true,
 	 .help = "resource of type fip that is checked"},
-	{KEY("check_link", bool), AT(monitor_config, check_link), .fallback = "true",
-	 .help = "the interface must have a link too"},
+	{KEY("check_link", bool), AT(monitor_config, check_link), .fallback = "true"},
 	{.name = NULL},
 };
 
@@ -29,8 +28,7 @@ static const struct config_key script_keys[] = {
 	 .min = 1, .max = CONFIG_ARGV_MAX,
 	 .required = true,
 	 .help = "program that checks, with arguments; exit code 0 means healthy"},
-	{KEY("user", account), AT(monitor_config, user),
-	 .help = "account that runs the program; default: root"},
+	{KEY("user", account), AT(monitor_config, user)},
 	{.name = NULL},
 };
 
@@ -44,13 +42,12 @@ static const struct config_key process_keys[] = {
 	{KEY("process", process), AT(monitor_config, process), .required = true,
 	 .help = "name of the program, or its full path"},
 	{KEY("minimum", number32), AT(monitor_config, minimum), .min = 1, .max = 100000,
-	 .fallback = "1", .help = "how many processes must run"},
+	 .fallback = "1"},
 	{.name = NULL},
 };
 
 static const struct config_key userspace_keys[] = {
-	{KEY("watchdog", path), AT(monitor_config, watchdog),
-	 .help = "watchdog device that resets the node when this check hangs"},
+	{KEY("watchdog", path), AT(monitor_config, watchdog)},
 	{.name = NULL},
 };
 
@@ -71,18 +68,16 @@ static const struct config_key tcp_keys[] = {
 static const struct config_key http_keys[] = {
 	{KEY("url", url), AT(monitor_config, url), .required = true,
 	 .help = "page to request, such as http://10.0.0.9:8080/health"},
-	{KEY("status", number16), AT(monitor_config, http_status), .max = 599, .fallback = "0",
-	 .help = "expected HTTP status; 0: any below 400"},
+	{KEY("status", number16), AT(monitor_config, http_status), .max = 599, .fallback = "0"},
 	{.name = NULL},
 };
 
 static const struct config_key disk_keys[] = {
 	{KEY("path", path), AT(monitor_config, path), .required = true,
 	 .help = "mount point, file or block device"},
-	{KEY("method", method), AT(monitor_config, method), .fallback = "space",
-	 .help = "space: used space; read, write: whether reading or writing works"},
+	{KEY("method", method), AT(monitor_config, method), .fallback = "space"},
 	{KEY("limit", percent8), AT(monitor_config, limit_percent), .min = 1, .max = 100,
-	 .fallback = "90%", .help = "used space above this percentage is an error"},
+	 .fallback = "90%"},
 	{.name = NULL},
 };
 /* clang-format on */

@@ -79,6 +79,8 @@ struct config_key {
 	bool required;
 	uint64_t min, max;    /* numbers; durations in microseconds; lists: number of elements */
 	const char *fallback; /* as it would stand in the file, without quotes; NULL: none */
+	/* What it is, for the error that a required key is missing. Other keys are explained in
+	 * holdfast.conf(5), but for those that agents write. */
 	const char *help;
 };
 

@@ -213,19 +213,15 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 #define RESOURCE_LIMIT(word, least, most, standard)                                      \
 	{                                                                                \
 		KEY(#word "_timeout", duration), AT(resource_config, word##_timeout_us), \
-			.live = true, .min = least, .max = most, .fallback = standard,   \
-			.help = "time limit of the " #word                               \
+			.live = true, .min = least, .max = most, .fallback = standard    \
 	}
 #define RESOURCE_LIMITS(least, most, standard) \
 	RESOURCE_LIMIT(start, least, most, standard), RESOURCE_LIMIT(stop, least, most, standard)
 
 /* The row of everywhere, for types whose instances can run on all nodes (rule G40). */
-#define RESOURCE_EVERYWHERE                                                              \
-	{                                                                                \
-		KEY("everywhere", bool), AT(resource_config, everywhere),                \
-			.fallback = "false",                                             \
-			.help = "the resource runs on all nodes of the group, not only " \
-				"where the group is"                                     \
+#define RESOURCE_EVERYWHERE                                                                   \
+	{                                                                                     \
+		KEY("everywhere", bool), AT(resource_config, everywhere), .fallback = "false" \
 	}
 
 /* ---- all of them ---- */

@@ -17,8 +17,7 @@ struct connections_own {
 /* clang-format off */
 static const struct config_key keys[] = {
 	{KEY("wait", duration), OWN(connections_own, wait_us), .live = true, .min = MS(10),
-	 .max = SECONDS(60), .fallback = "1s",
-	 .help = "how long the floating IPs wait for the connections at most"},
+	 .max = SECONDS(60), .fallback = "1s"},
 	RESOURCE_LIMITS(SECONDS(1), HOURS(1), "15s"),
 	{.name = NULL},
 };

@@ -16,9 +16,7 @@ struct unit_own {
 static const struct config_key keys[] = {
 	{KEY("unit", unit), OWN(unit_own, unit), .required = true,
 	 .help = "name of the unit, such as nginx.service"},
-	{KEY("isolate_on_quorum_loss", bool), OWN(unit_own, isolated), .fallback = "false",
-	 .help = "the kernel cuts the unit off the network when its node loses quorum, so no other "
-		 "node waits for the watchdog"},
+	{KEY("isolate_on_quorum_loss", bool), OWN(unit_own, isolated), .fallback = "false"},
 	RESOURCE_EVERYWHERE,
 	RESOURCE_LIMITS(SECONDS(1), HOURS(24), "90s"),
 	{.name = NULL},
