@@ -130,5 +130,8 @@ question_fn try_reach;
 /* command.c, events.c, settings.c, explain.c */
 question_fn check_idle, answer_command, answer_events, answer_config, answer_settings;
 question_fn answer_explain, answer_failovers;
+/* An event as clients get it, by the names of its time, which may stand for something else by
+ * now. */
+json_t *event_to_json(const struct event_record *record);
 
 #endif
