@@ -67,7 +67,6 @@ struct agent {
 	struct own_watchdog watchdog;
 	struct power power;
 	struct channel_process *channel;
-	struct reach *reach;
 	struct arbiters *arbiters;
 	struct disk_link *disk;
 	struct volumes *volumes;
@@ -120,9 +119,6 @@ static inline struct agent *agent_of(struct host *host)
 /* start.c: everything is logged there; *ret_exit is an enum agent_exit. */
 int agent_new(const struct agent_options *options, struct agent **ret);
 struct agent *agent_free(struct agent *agent);
-/* The agent that runs here ends for one of this build, which goes on where it was: the groups keep
- * running (holdfastd --hand-over). */
-int agent_hand_over(const char *config_path);
 /* Removes what a dead agent left on the interfaces (holdfastd --cleanup). */
 int agent_cleanup(const char *config_path);
 
@@ -151,6 +147,8 @@ void step_store_answered(struct agent *agent, const struct store_answer *answer)
 /* swap.c: puts what the cluster has agreed on in the place of the configuration in force, if it is
  * due: between two steps, with no event in the queue. True: the core is a new one. */
 bool swap_settle(struct agent *agent, ha_time now);
+/* Has holdfast-work find the warnings of the configuration in force, for the status. */
+void swap_find_warnings(struct agent *agent, bool log);
 
 /* resource.c */
 int resource_new(struct agent *agent);

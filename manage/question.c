@@ -42,12 +42,17 @@ static const struct {
 	{"AccountList", .answer = answer_account_list},
 	{"AccountAdd", .answer = account_add},
 	{"AccountRemove", .answer = account_remove},
+	/* of clients, before holdfastd does its part */
+	{"idle", .answer = check_idle},
+	{"site-key", .answer = site_check_key},
 	/* of clients, when holdfastd has done its part */
 	{"command", .answer = answer_command},
 	{"site-offer", .answer = site_offer},
+	{"site-refused", .answer = site_refused},
 	{"site-complete", .answer = site_complete},
 	/* of holdfastd */
 	{"round", .answer = make_round},
+	{"reach", .answer = try_reach},
 	{"volume-keep", .answer = volume_keep},
 	{"volume-back", .edit = volume_is_back},
 	{"site-seal", .edit = site_seal_anew},

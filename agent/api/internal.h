@@ -29,12 +29,19 @@ void manager_dispatch(struct manager *manager, ha_time now);
  * asked. `parameters` are taken over; NULL: none. */
 void manager_ask(struct manager *manager, struct ctl_call *call, const struct asking *asking,
 		 json_t *parameters);
+/* The same, but the manager only refuses, or hands the call back to `go_on` with what it has found.
+ * A command goes on also if no manager answers: then `word` is NULL. `parameters` stay the
+ * caller's. */
+typedef void manager_checked_fn(struct api *api, struct ctl_call *call, json_t *parameters,
+				const struct word *word);
+void manager_check(struct manager *manager, struct ctl_call *call, const struct asking *asking,
+		   json_t *parameters, manager_checked_fn *go_on);
 /* An order of this agent about the volume or site `id`: a name of the table in
  * manage/question.c. */
 void manager_order(struct manager *manager, const char *order, uint32_t id, json_t *parameters);
 /* An order that changes the configuration is in hand. */
 bool manager_is_changing(const struct manager *manager);
-bool manager_is_in_round(const struct manager *manager);
+bool manager_works_in(const struct manager *manager, enum lane lane);
 /* The client has gone. False: it waits for none of these. So are all others of this name. */
 bool manager_gone(struct manager *manager, const struct ctl_call *call);
 
@@ -46,6 +53,8 @@ void board_close(struct api *api);
 void board_write(struct api *api, bool changing);
 bool board_is_in_turn(const struct board *board);
 void board_config_changed(struct api *api);
+/* `why` commands do not reach the node; "": they do. */
+void board_note_reach(struct board *board, uint8_t node, const char *why);
 
 void jobs_heard(struct api *api, const struct event *event, const struct event_record *record);
 /* Returns the number of the job. */

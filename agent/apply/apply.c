@@ -2,6 +2,7 @@
 #include "agent/apply/apply.h"
 
 #include "agent/files/files.h"
+#include "include/advice.h"
 #include "include/deciders.h"
 #include "include/net.h"
 #include "util/clock.h"
@@ -48,8 +49,6 @@ static void drop_pending(struct apply *a)
 	a->pending = config_free(a->pending);
 	free(a->pending_text);
 	a->pending_text = NULL;
-	free(a->pending_report);
-	a->pending_report = NULL;
 	free(a->pending_reasons);
 	a->pending_reasons = NULL;
 	a->pending_successor = a->pending_removes_us = a->handing_on = a->given_up = false;
@@ -217,10 +216,19 @@ static void on_kept(void *userdata, bool ok, const char *answer, size_t)
 	kept(a->kept_userdata, ok, answer);
 }
 
+/* Only what agents write is new. False without memory to know it. */
+static bool is_by_people_same(const char *a, const char *b)
+{
+	_cleanup_free_ char *one = config_join(a, MANAGED_BEGIN);
+	_cleanup_free_ char *other = config_join(b, MANAGED_BEGIN);
+
+	return one && other && strcmp(one, other) == 0;
+}
+
 static int keep(struct apply *a)
 {
-	char deciders[12];
-	const struct files_job job = {
+	char deciders[12], generation[24];
+	struct files_job job = {
 		.lane = FILES_DISK,
 		.limit_us = DISK_LIMIT_US,
 		.args = {"keep", a->host->config->state_directory, deciders},
@@ -229,10 +237,20 @@ static int keep(struct apply *a)
 		.done = on_kept,
 		.userdata = a,
 	};
+	_cleanup_free_ char *texts = NULL;
 	int r;
 
 	(void)snprintf(deciders, sizeof deciders, "%u",
 		       config_new_deciders(a->host->config, a->pending));
+	if (a->former && !is_by_people_same(a->text, a->pending_text)) { /* it may be an old copy */
+		(void)snprintf(generation, sizeof generation, "%" PRIu64, a->generation);
+		r = asprintf(&texts, "%s%c%s%c%s", a->pending_text, '\0', a->text, '\0', a->former);
+		if (r < 0)
+			return -ENOMEM;
+		job.args[3] = generation;
+		job.text = texts;
+		job.n = (size_t)r;
+	}
 	r = files_run(a->files, &job);
 	if (r >= 0)
 		a->keeps++;
@@ -243,7 +261,7 @@ static int keep(struct apply *a)
 static int take_text(struct apply *a, const char *text, struct config_report *report)
 {
 	struct config *config = NULL;
-	int r = config_load_text("the new file", text, &config, report);
+	int r = config_take_text("the new file", text, NULL, &config, report);
 
 	if (r < 0)
 		return r;
@@ -256,12 +274,10 @@ static int take_text(struct apply *a, const char *text, struct config_report *re
 	drop_pending(a);
 	a->pending = config;
 	a->pending_text = own_text(config, a->host->config, text);
-	a->pending_report = malloc(sizeof *report);
-	if (!a->pending_text || !a->pending_report || apply_judge(a, config) < 0) {
+	if (!a->pending_text || apply_judge(a, config) < 0) {
 		drop_pending(a);
 		return -ENOMEM;
 	}
-	*a->pending_report = *report;
 	return 0;
 }
 
@@ -309,15 +325,6 @@ static void write_file(struct apply *a, ha_time now);
 bool apply_is_due(const struct apply *a, ha_time now)
 {
 	return a->due && ha_time_reached(a->due_at, now);
-}
-
-/* Only what agents write is new. False without memory to know it. */
-static bool is_by_people_same(const char *a, const char *b)
-{
-	_cleanup_free_ char *one = config_join(a, MANAGED_BEGIN);
-	_cleanup_free_ char *other = config_join(b, MANAGED_BEGIN);
-
-	return one && other && strcmp(one, other) == 0;
 }
 
 static void on_handed_on(void *userdata, bool ok, const char *answer)
@@ -498,7 +505,7 @@ static int load_pending(struct apply *a)
 		return 0;
 	if (access(path, F_OK) < 0)
 		return 0;
-	r = config_load_keep(path, &config, report, &text);
+	r = config_take_file(path, &config, report, &text);
 	(void)config_free(config);
 	if (r >= 0)
 		r = take_text(a, text, report);

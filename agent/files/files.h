@@ -9,6 +9,9 @@
  *
  *   keep DIRECTORY DECIDERS     text -> DIRECTORY/config.pending; answers what it found, also of
  *                               those of enum config_decider, which are asked (rule C8)
+ *   keep DIRECTORY DECIDERS GENERATION
+ *                               the same, and warns of an old copy (rule C9): behind the text, each
+ *                               after a NUL, stand the one in force and the one before that
  *   forget DIRECTORY            removes it
  *   install DIRECTORY CONFIG GENERATION HASH WALL
  *                               text -> CONFIG (the former one stays as CONFIG.previous),
@@ -17,6 +20,7 @@
  *   change DIRECTORY CONFIG GENERATION HASH WALL
  *                               the same, but CONFIG keeps what people write
  *   hash CONFIG                 answers the hash of CONFIG, with what agents write as in the text
+ *   warnings CONFIG log|quiet   answers those of the text on this machine, a line each
  *   fetch SOCKET NODE HASH      asks NODE for a text; answers it
  *   missing                     agent/machine/missing.h
  */
