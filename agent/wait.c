@@ -97,7 +97,7 @@ static int turn_once(struct agent *agent)
 	r = sd_event_dispatch(event);
 	/* a question may have been handed to the manager outside of a turn */
 	agent->others_at = ha_time_min(agent->others_at, api_deadline(&agent->api));
-	agent->armed = ha_time_min(agent->armed, agent->others_at);
+	agent->armed = ha_time_min(agent->armed, ha_time_max(agent->others_at, clock_boot()));
 	return r;
 }
 
