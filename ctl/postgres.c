@@ -40,14 +40,15 @@ static bool addresses_from_json(const json_t *list, char ret[LINKS_MAX][INET6_AD
 	return json_array_size(list) > 0;
 }
 
-json_t *postgres_clearance_to_json(const struct postgres_clearance *l)
+json_t *postgres_clearance_to_json(const struct postgres_clearance *clearance)
 {
 	return json_pack("{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I}", "other",
-			 l->other, "theirs", addresses_to_json(l->theirs), "ours",
-			 addresses_to_json(l->ours), "secret", l->secret, "timeout_ms",
-			 (json_int_t)l->timeout_ms, "there", l->there, "follow", l->follow, "old",
-			 l->old, "chosen", (json_int_t)l->chosen, "doubt", l->doubt, "go_on",
-			 l->go_on, "change", (json_int_t)l->change);
+			 clearance->other, "theirs", addresses_to_json(clearance->theirs), "ours",
+			 addresses_to_json(clearance->ours), "secret", clearance->secret,
+			 "timeout_ms", (json_int_t)clearance->timeout_ms, "there", clearance->there,
+			 "follow", clearance->follow, "old", clearance->old, "chosen",
+			 (json_int_t)clearance->chosen, "doubt", clearance->doubt, "go_on",
+			 clearance->go_on, "change", (json_int_t)clearance->change);
 }
 
 int postgres_clearance_from_json(const json_t *json, struct postgres_clearance *ret)

@@ -625,8 +625,6 @@ static void forget(const struct transaction *, struct party *party)
 
 void transaction_done(struct transaction *t)
 {
-	json_t *all[] = {t->status, t->problems, t->affected, t->running, t->restart};
-
 	if (!t->ordered)
 		with_each(t, forget);
 	for (size_t i = 0; i < t->n; i++) {
@@ -634,8 +632,11 @@ void transaction_done(struct transaction *t)
 		json_decref(t->of[i].state);
 		json_decref(t->of[i].prepared);
 	}
-	for (size_t i = 0; i < sizeof all / sizeof *all; i++)
-		json_decref(all[i]);
+	json_decref(t->status);
+	json_decref(t->problems);
+	json_decref(t->affected);
+	json_decref(t->running);
+	json_decref(t->restart);
 	(void)ctl_client_free(t->client);
 	*t = (struct transaction){0};
 }

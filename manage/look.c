@@ -105,10 +105,12 @@ void look_ahead(struct question *q)
 
 /* ---- the rest ---- */
 
-#define COPY_LIST(list, n)                                                       \
-	memcpy(to->list, from->list,                                             \
-	       (n) < sizeof to->list / sizeof *to->list ? (n) * sizeof *to->list \
-							: sizeof to->list)
+/* The length may be of a board that is being written, and so be anything. */
+static void copy_list(void *to, const void *from, size_t bytes, size_t room)
+{
+	memcpy(to, from, bytes < room ? bytes : room);
+}
+#define COPY_LIST(list, n) copy_list(to->list, from->list, (n) * sizeof *to->list, sizeof to->list)
 
 static void copy_board(const struct config *config)
 {

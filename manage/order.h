@@ -73,8 +73,8 @@ order_edit volume_is_back;
 job_look volume_job_look, move_job_look;
 /* What this node is to order by itself now about a volume that is deleted, or whose copy moves;
  * NULL: nothing. */
-order_edit *volume_next_of_deleted(const struct question *q, uint8_t volume);
-order_edit *volume_next_of_move(const struct question *q, uint8_t volume);
+order_edit *volume_next_of_deleted(const struct question *q, uint8_t i);
+order_edit *volume_next_of_move(const struct question *q, uint8_t index);
 
 /* ---- steps.c: what several nodes do together about a volume ---- */
 

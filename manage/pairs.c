@@ -424,8 +424,10 @@ static void decide(struct order *order, struct config *config)
 static struct order order_for(const struct question *q, uint32_t id, uint64_t value)
 {
 	int i = config_volume_by_id(q->config, id);
-	struct order order = i < 0 ? (struct order){.id = id} : order_about(&q->config->volumes[i]);
+	struct order order = {.id = id};
 
+	if (i >= 0)
+		order = order_about(&q->config->volumes[i]);
 	order.value = value;
 	return order;
 }
@@ -512,8 +514,9 @@ static void take(struct order *order, struct config *config)
 	const struct board_pair *known = known_of(order->q, order->id);
 
 	if (!pair->source &&
-	    (is_heard(order->q, pair) || !known->whole || pair_state_has_link(known->state)))
-		refuse("in-use", "site %s is back, and keeps volume %s", pair->site, order->object);
+	    (!known->whole || pair_state_has_link(known->state) || is_heard(order->q, pair)))
+		refuse("in-use", "volume %s is not taken over: site %s is back", order->object,
+		       pair->site);
 	decide(order, config);
 }
 

@@ -90,12 +90,12 @@ void reply_more(json_t *parameters);
 bool client_has_left(const struct question *q);
 
 /* `answer`: a stable word; the rest is a sentence. */
-_Noreturn void refuse(const char *answer, const char *format, ...)
-	__attribute__((format(printf, 2, 3)));
+void refuse(const char *answer, const char *format, ...)
+	__attribute__((noreturn, format(printf, 2, 3)));
 /* `error`: "NoSuchEvent" and its like. */
-_Noreturn void refuse_as(const char *error, json_t *parameters);
-_Noreturn void refuse_invalid(const char *parameter);
-_Noreturn void refuse_no_such(const char *kind, const char *name);
+void refuse_as(const char *error, json_t *parameters) __attribute__((noreturn));
+void refuse_invalid(const char *parameter) __attribute__((noreturn));
+void refuse_no_such(const char *kind, const char *name) __attribute__((noreturn));
 /* Returns `memory`. If that is NULL this process ends, and holdfastd asks again. */
 void *or_end(void *memory);
 

@@ -32,10 +32,11 @@ static unsigned int count_pairs(const struct config *config, const struct site_c
 /* The one of the order, or a new one; keys that nobody can use any more give up their places. */
 static struct site_config *find_or_add(struct order *order, struct config *config)
 {
-	struct site_config *site = find(order, config);
+	int at = site_by_id(config, order->id);
+	struct site_config *site;
 
-	if (site)
-		return site;
+	if (at >= 0)
+		return &config->sites[at];
 	for (size_t i = config->n_sites; i-- > 0;)
 		if (!site_is_valid(&config->sites[i], clock_wall_us()))
 			ORDER_REMOVE(config->sites, config->n_sites, &config->sites[i]);

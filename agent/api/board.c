@@ -13,7 +13,12 @@
 #define LINK_US USEC_PER_MSEC /* for each link: their figures take long, and are not made anew */
 
 #define COUNT(list)	    (sizeof(list) / sizeof *(list))
-#define COPY_TEXT(to, text) (void)snprintf(to, sizeof(to), "%s", (const char *){text} ?: "")
+#define COPY_TEXT(to, text) (void)snprintf(to, sizeof(to), "%s", or_empty(text))
+
+static const char *or_empty(const char *text)
+{
+	return text ? text : "";
+}
 
 /* ---- signs ---- */
 

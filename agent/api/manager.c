@@ -171,21 +171,19 @@ static void ask_again(struct asked *a)
 
 bool manager_gone(struct manager *m, const struct ctl_call *call)
 {
-	struct asked *a;
+	struct asked *a = TAILQ_FIRST(&m->asked);
 
-	TAILQ_FOREACH(a, &m->asked, others)
-	{
-		if (a->call != call)
-			continue;
-		a->call = NULL;
-		a->unwanted = !a->order;
-		if (a->unwanted && (a->line < 0 || a->taken)) {
-			forget(a);
-			m->again_at = clock_boot(); /* it is the turn of another one */
-		}
-		return true;
+	while (a && a->call != call)
+		a = TAILQ_NEXT(a, others);
+	if (!a)
+		return false;
+	a->call = NULL;
+	a->unwanted = !a->order;
+	if (a->unwanted && (a->line < 0 || a->taken)) {
+		forget(a);
+		m->again_at = clock_boot(); /* it is the turn of another one */
 	}
-	return false;
+	return true;
 }
 
 /* ---- what its process says ---- */
@@ -358,11 +356,11 @@ static void give_turns(struct manager *m)
 
 	if (ha_time_reached(m->again_at, clock_boot()))
 		m->again_at = HA_TIME_NEVER;
-	TAILQ_FOREACH(a, &m->asked, others)
-	working[a->lane] += !a->waits;
-	TAILQ_FOREACH(a, &m->asked, others)
-	if (a->waits && (!lanes[a->lane].width || working[a->lane] < lanes[a->lane].width))
-		working[a->lane] += give_turn(a);
+	TAILQ_FOREACH (a, &m->asked, others)
+		working[a->lane] += !a->waits;
+	TAILQ_FOREACH (a, &m->asked, others)
+		if (a->waits && (!lanes[a->lane].width || working[a->lane] < lanes[a->lane].width))
+			working[a->lane] += give_turn(a);
 }
 
 /* Kills the process that is silent. If there is none yet, it is the manager that hangs. */
@@ -412,8 +410,8 @@ ha_time manager_deadline(const struct manager *m)
 	ha_time at = ha_time_min(companion_deadline(&m->process), m->again_at);
 	const struct asked *a;
 
-	TAILQ_FOREACH(a, &m->asked, others)
-	at = ha_time_min(at, a->due);
+	TAILQ_FOREACH (a, &m->asked, others)
+		at = ha_time_min(at, a->due);
 	return at;
 }
 
@@ -424,8 +422,8 @@ static unsigned int count_orders(const struct manager *m)
 	const struct asked *a;
 	unsigned int n = 0;
 
-	TAILQ_FOREACH(a, &m->asked, others)
-	n += a->order && !a->own;
+	TAILQ_FOREACH (a, &m->asked, others)
+		n += a->order && !a->own;
 	return n;
 }
 
@@ -433,9 +431,9 @@ bool manager_is_changing(const struct manager *m)
 {
 	const struct asked *a;
 
-	TAILQ_FOREACH(a, &m->asked, others)
-	if (a->lane == LANE_CHANGE || (a->own && a->lane == LANE_ORDER))
-		return true;
+	TAILQ_FOREACH (a, &m->asked, others)
+		if (a->lane == LANE_CHANGE || (a->own && a->lane == LANE_ORDER))
+			return true;
 	return false;
 }
 
@@ -443,9 +441,9 @@ bool manager_works_in(const struct manager *m, enum lane lane)
 {
 	const struct asked *a;
 
-	TAILQ_FOREACH(a, &m->asked, others)
-	if (a->lane == lane)
-		return true;
+	TAILQ_FOREACH (a, &m->asked, others)
+		if (a->lane == lane)
+			return true;
 	return false;
 }
 
