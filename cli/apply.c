@@ -188,13 +188,16 @@ static enum cli_exit report(struct cli *cli, const struct transaction *t, json_t
 					     "restart", t->restart, "problems", t->problems));
 }
 
-/* On the node that is asked. */
-static enum cli_exit find_differences(struct cli *cli, const struct transaction *t, json_t **ret)
+/* They are only shown. A file in force that this version cannot read must still be replaceable. */
+static json_t *find_differences(const struct cli *cli, const struct transaction *t)
 {
-	if (!field_is(t->status, "config_hash", t->hash))
-		return config_compare_prepared(cli, t->hash, ret);
-	*ret = json_array();
-	return CLI_OK;
+	struct cli quiet = call_quietly(cli);
+	json_t *lines = NULL;
+
+	if (!field_is(t->status, "config_hash", t->hash) &&
+	    config_compare_prepared(&quiet, t->hash, &lines) != CLI_OK)
+		text_print(cli->err, "cannot show the differences to the configuration in force\n");
+	return lines ? lines : json_array();
 }
 
 static enum cli_exit apply(struct cli *cli, struct transaction *t, const struct cli_args *args)
@@ -206,9 +209,7 @@ static enum cli_exit apply(struct cli *cli, struct transaction *t, const struct 
 	show_problems(cli, t, args->arg[0]);
 	if (r < 0)
 		return fail(cli, t, r, args->arg[0]);
-	code = find_differences(cli, t, &differences);
-	if (code != CLI_OK)
-		return code;
+	differences = find_differences(cli, t);
 	if (transaction_is_needless(t))
 		return report(cli, t, differences,
 			      "nothing to change: all nodes use this configuration already\n");

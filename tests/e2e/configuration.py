@@ -387,7 +387,11 @@ def config_warned(tag):
         check(all(part in out for part in (*parts, 'group empty added')), out)
         c.wait('both warnings', lambda: len(warned()) == 2)
         c.settled(1)
-        c.apply(base)
+        c.for_all('holdfast')  # which has no holdfast-tool beside it
+        with open(f'{c.dir}/base.conf', 'w', encoding='utf-8') as f:
+            f.write(base)
+        said = sh(f'{c.dir}/holdfast', '--socket', c.socket('n1'), 'config', 'apply', f.name, '--yes')
+        check('cannot show the differences' in said.stderr, said)
         c.wait('their end', lambda: not warned())
         return 'two warnings'
 
