@@ -414,7 +414,8 @@ json_t *check_idle(struct question *q)
 	struct word word = {0};
 
 	if (is_outdated(q))
-		hand_back(word);
+		refuse(answer_code_to_string(ANSWER_BUSY),
+		       "the configuration has changed just now. Try again");
 	if (command_is_under_way(q->config, q->core, c, q->now))
 		refuse(answer_code_to_string(ANSWER_BUSY), "%s: another operation is under way",
 		       name_object(q->config, c));

@@ -179,6 +179,8 @@ bool manager_gone(struct manager *m, const struct ctl_call *call)
 		return false;
 	a->call = NULL;
 	a->unwanted = !a->order;
+	if (a->go_on)
+		log_notice("a command is not carried out: its client did not wait for the check");
 	if (a->unwanted && (a->line < 0 || a->taken)) {
 		forget(a);
 		m->again_at = clock_boot(); /* it is the turn of another one */
@@ -392,6 +394,7 @@ void manager_dispatch(struct manager *m, ha_time now)
 		next = TAILQ_NEXT(a, others);
 		if (a->unchecked) {
 			take_back(a, NULL);
+			m->again_at = ha_time_add(now, AGAIN_US); /* a turn that steps the core */
 			continue;
 		}
 		/* it may be this agent that has not listened */
