@@ -28,6 +28,7 @@ check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(Q)BUILD=$(B) JOBS=$(or $(JOBS),6) tests/unit/run $(UNIT_TESTS)
 
 check-sim: $(B)/bin/holdfast-sim ## cluster simulation and its mutants
+	$(needs) check
 	$(Q)BUILD=$(B) CC=$(CC) tests/sim/run
 sim: $(B)/bin/holdfast-sim ## longer simulation: make sim RUNS=1000000 [SEED=1]
 	$(Q)$(B)/bin/holdfast-sim --runs $(or $(RUNS),100000) --seed $(or $(SEED),1)
