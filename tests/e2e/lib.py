@@ -247,7 +247,7 @@ class Cluster:
         self.groups = groups
         self.more = more      # monitors, exclusions
         self.agent = agent    # more keys of `agent`
-        self.trouble = None
+        self.troublemaker = None
         self.agents = {}      # node -> Popen
         self.programs = {}  # nodes of another version, and where its programs are
         self.responders = {}  # node -> Popen
@@ -358,7 +358,7 @@ groups = {self.groups or self.default_groups()};
             self.write_config(n)
             self.start_responder(n)
         if os.environ.get('TROUBLE'):
-            self.trouble = Trouble(self, int(os.environ['TROUBLE']))
+            self.troublemaker = Trouble(self, int(os.environ['TROUBLE']))
         if start:
             for n in self.names:
                 self.start(n)
@@ -725,6 +725,6 @@ groups = {self.groups or self.default_groups()};
     def __exit__(self, kind, value, trace):
         if kind and kind is not KeyboardInterrupt:
             self.tail()
-        if self.trouble:
-            self.trouble.end()
+        if self.troublemaker:
+            self.troublemaker.end()
         self.close()
