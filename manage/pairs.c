@@ -513,8 +513,10 @@ static void take(struct order *order, struct config *config)
 	const struct pair_config *pair = find(order, config);
 	const struct board_pair *known = known_of(order->q, order->id);
 
-	if (!pair->source &&
-	    (!known->whole || pair_state_has_link(known->state) || is_heard(order->q, pair)))
+	if (!pair->source && !known->whole)
+		refuse("data-loss", "volume %s is not taken over: the copy here is not complete",
+		       order->object);
+	if (!pair->source && (pair_state_has_link(known->state) || is_heard(order->q, pair)))
 		refuse("in-use", "volume %s is not taken over: site %s is back", order->object,
 		       pair->site);
 	decide(order, config);
