@@ -118,7 +118,9 @@ TEST(made, setup, teardown)
 	assert_int_equal(init(f, true), 0);
 	assert_true(f->label.id != id);
 
-	do_(f, "printf x | dd of=$L bs=1 seek=40 conv=notrunc status=none"); /* its label */
+	/* Damages the label. Without fsync the other device sees that only at the last close of
+	 * this one, and any `losetup` on the machine has it open for a moment. */
+	do_(f, "printf x | dd of=$L bs=1 seek=40 conv=notrunc,fsync status=none");
 	assert_int_equal(init(f, false), -EEXIST);
 	assert_non_null(strstr(f->medium.why, "damaged or of another version"));
 	assert_int_equal(init(f, true), 0);
@@ -139,7 +141,7 @@ TEST(refused, setup, teardown)
 	} cases[] = {
 		{"mkfs.ext4 -q -L data $L", -EEXIST, 0, "contains data: ext4 data. To overwrite"},
 		{"mkswap -q $L", -EEXIST, 0, "contains data: swap"},
-		{"mkfs.ext4 -q $L; mkdir -p mnt; mount $L mnt", -EBUSY, -EBUSY, "/mnt"},
+		{"mkfs.ext4 -q $L; mkdir -p mnt; mount -r $L mnt", -EBUSY, -EBUSY, "/mnt"},
 		{"{ head -c 450 /dev/zero; "
 		 "printf '\\203\\0\\0\\0\\0\\010\\0\\0\\0\\020\\0\\0'; "
 		 "head -c 48 /dev/zero; printf '\\125\\252'; } >$L",
@@ -159,7 +161,7 @@ TEST(refused, setup, teardown)
 		do_(f, "umount mnt 2>&-; blockdev --setrw $L; truncate -s 0 img; "
 		       "truncate -s 20M img; losetup -c $L");
 		assert_int_equal(shell(f, cases[i].script, NULL, 0), 0);
-		do_(f, "sync");
+		do_(f, "sync $L");
 		before = checksum(f, 0);
 		r = init(f, false);
 		if (r != cases[i].result || !strstr(f->medium.why, cases[i].text))
