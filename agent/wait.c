@@ -94,6 +94,7 @@ static int turn_once(struct agent *agent)
 	if (core_sleeps(agent->host.core)) /* whoever is served now may ask about its lease */
 		loop_turn(&agent->host);
 	agent->whole_at = HA_TIME_ZERO; /* whoever is served now may change anything */
+	board_spoil(agent->api.board);
 	r = sd_event_dispatch(event);
 	/* a question may have been handed to the manager outside of a turn */
 	agent->others_at = ha_time_min(agent->others_at, api_deadline(&agent->api));

@@ -273,6 +273,20 @@ enum cli_exit call_status(struct cli *cli, json_t **ret)
 	return CLI_OK;
 }
 
+enum cli_exit call_status_to_show(struct cli *cli, FILE *say, json_t **ret)
+{
+	_cleanup_json_ json_t *reply = cli->host ? NULL : ctl_client_shortcut(cli->socket);
+	json_t *status = json_object_get(reply, "status");
+
+	if (json_is_object(status) && (!say || field_bool(status, "quorate"))) {
+		*ret = json_incref(status);
+		return CLI_OK;
+	}
+	if (say)
+		call_member(cli, say);
+	return call_status(cli, ret);
+}
+
 struct cli call_quietly(const struct cli *cli)
 {
 	static FILE *nowhere;

@@ -25,6 +25,9 @@ _must_check_ enum cli_exit call_for_key(struct cli *cli, const char *method, jso
 					uint64_t timeout_us, const char *next);
 /* The Status object. */
 _must_check_ enum cli_exit call_status(struct cli *cli, json_t **ret);
+/* The same for who only shows it: by the manager's shortcut if that answers, else as after
+ * call_member(cli, say). `say` NULL: this node is asked, whether it is in the cluster or not. */
+_must_check_ enum cli_exit call_status_to_show(struct cli *cli, FILE *say, json_t **ret);
 
 /* A copy of `cli` that says nothing of what goes wrong. */
 struct cli call_quietly(const struct cli *cli);

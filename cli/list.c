@@ -118,8 +118,7 @@ enum cli_exit cli_list(struct cli *cli, const struct cli_args *args)
 	enum cli_exit code;
 	char error[32];
 
-	call_member(cli, cli->err);
-	code = call_status(cli, &status);
+	code = call_status_to_show(cli, cli->err, &status);
 	if (code != CLI_OK)
 		return code;
 	if (args->with)

@@ -225,13 +225,10 @@ static enum cli_exit show(struct cli *cli, const struct cli_args *args, const vo
 				      .detail = cli_has(args, "detail"),
 				      .parts = view->parts,
 				      .only = name};
-	enum cli_exit code;
-
 	/* maps begin with their title, as those who parse them expect */
-	if (!cli_has(args, "local"))
-		call_member(cli,
-			    view->render == render_summary && !cli->json ? cli->out : cli->err);
-	code = call_status(cli, &status);
+	FILE *say = view->render == render_summary && !cli->json ? cli->out : cli->err;
+	enum cli_exit code = call_status_to_show(cli, cli_has(args, "local") ? NULL : say, &status);
+
 	if (code == CLI_OK && name && !field_find(status, kind->member, name))
 		code = cli_fail(cli, CLI_FAILED, "NoSuchObject", "there is no %s '%s'", kind->kind,
 				name);

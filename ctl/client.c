@@ -13,6 +13,7 @@
 #define CONNECT_TIMEOUT_S 5 /* a living agent accepts at once; its queue may be full */
 #define SEND_TIMEOUT_US	  10000000ULL
 #define HOST_TIMEOUT_US	  120000000ULL /* the channel gives up sooner, and says why */
+#define SHORTCUT_US	  500000ULL
 #define REPLY_MAX	  (CTL_QUEUE_MAX + 4096)
 
 struct ctl_client {
@@ -396,6 +397,33 @@ int ctl_client_call(struct ctl_client *client, const char *method, json_t *param
 	}
 	*ret_parameters = reply;
 	return 0;
+}
+
+/* In a folder that others may write to, anybody could have made the socket beside the agent's. */
+static bool is_of_agent(int fd, const char *path)
+{
+	struct ucred peer;
+	struct stat st;
+
+	return getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer}) == 0 &&
+	       stat(path, &st) == 0 && st.st_uid == peer.uid;
+}
+
+json_t *ctl_client_shortcut(const char *path)
+{
+	struct ctl_client *client = calloc(1, sizeof *client);
+	struct sockaddr_un address;
+	json_t *reply = NULL;
+
+	if (!client)
+		return NULL;
+	client->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (client->fd >= 0 && ctl_shortcut_path(path, &address) >= 0 &&
+	    connect(client->fd, (const struct sockaddr *)&address, sizeof address) == 0 &&
+	    is_of_agent(client->fd, path))
+		(void)receive_reply(client, deadline_after(SHORTCUT_US), &reply);
+	(void)ctl_client_free(client);
+	return reply;
 }
 
 int ctl_client_call_more(struct ctl_client *client, const char *method, json_t *parameters)

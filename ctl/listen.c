@@ -46,6 +46,14 @@ int ctl_peer_path(const char *path, struct sockaddr_un *ret)
 	return 0;
 }
 
+int ctl_shortcut_path(const char *path, struct sockaddr_un *ret)
+{
+	char whole[sizeof ret->sun_path + 1];
+
+	(void)snprintf(whole, sizeof whole, "%s" CTL_SHORTCUT, path);
+	return ctl_address(whole, ret);
+}
+
 /*
  * Against a second agent that starts in the same moment: both could find a dead socket file, and
  * the slower one would remove the other's new one. The file is one that others cannot open, since

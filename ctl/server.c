@@ -508,6 +508,11 @@ struct ctl_server *ctl_server_free(struct ctl_server *server)
 	return NULL;
 }
 
+const struct ctl_groups *ctl_server_groups(const struct ctl_server *server)
+{
+	return &server->groups;
+}
+
 void ctl_server_set_slow_us(struct ctl_server *server, uint64_t us)
 {
 	server->slow_us = us;

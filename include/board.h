@@ -9,6 +9,7 @@
  * counts as the configuration has objects, or as its n_... says; the rest takes no memory.
  */
 
+#include "include/ctl.h"
 #include "include/etcd.h"
 #include "include/fence.h"
 #include "include/kernel.h"
@@ -158,11 +159,14 @@ struct board_signs {
 	ha_time turn_at;	/* the core is right for this moment */
 	uint64_t config_number; /* of the configuration that the core goes by */
 	uint64_t news;		/* grows with events */
+	uint64_t refreshes;	/* grows when the board was written for MANAGER_WANTS_BOARD */
+	ha_time fresh_until; /* the shortcut need not ask for that; ZERO: something has happened */
 };
 
 struct board {
 	struct board_signs signs;
 	uint64_t core_size; /* in the build of holdfastd */
+	struct ctl_groups groups;
 
 	/* when the rest was written, and the signs of then */
 	ha_time at, links_at;

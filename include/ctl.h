@@ -20,6 +20,7 @@
 
 #define CTL_SOCKET_PATH	    "/run/holdfast/agent.sock"
 #define CTL_PEER_SOCKET	    "peer.sock" /* beside it: the way to the agents of other nodes */
+#define CTL_SHORTCUT	    ".status"	/* added to its name: the manager's shortcut */
 #define CTL_CLIENTS_MAX	    128
 #define CTL_CLIENTS_UID_MAX 32		  /* of one user id; root is exempt */
 #define CTL_MESSAGE_MAX	    (64 * 1024)	  /* bytes of one request */
@@ -140,6 +141,8 @@ struct ctl_peer {
 
 /* Groups that do not exist are logged and give nobody a right. */
 void ctl_groups_load(struct ctl_groups *groups, const char *const names[CTL_ACCESS_COUNT_]);
+/* Those that the server goes by; they stay its own. */
+const struct ctl_groups *ctl_server_groups(const struct ctl_server *server);
 /* Who is at the other end of a connected socket. */
 _must_check_ int ctl_peer_read(int fd, const struct ctl_groups *groups, struct ctl_peer *ret);
 
@@ -159,6 +162,8 @@ _must_check_ int ctl_listener_open(struct ctl_listener *listener, const char *pa
 void ctl_listener_close(struct ctl_listener *listener);
 /* The socket beside `path` (that of an agent) that leads to other nodes. -ENAMETOOLONG. */
 _must_check_ int ctl_peer_path(const char *path, struct sockaddr_un *ret);
+/* The socket at which the manager of the agent at `path` tells the status. -ENAMETOOLONG. */
+_must_check_ int ctl_shortcut_path(const char *path, struct sockaddr_un *ret);
 
 /* ---- client: a method without a dot is one of this interface ---- */
 
@@ -191,6 +196,13 @@ _must_check_ int ctl_client_call_more(struct ctl_client *client, const char *met
 				      json_t *parameters);
 _must_check_ int ctl_client_next(struct ctl_client *client, uint64_t timeout_us,
 				 json_t **ret_parameters);
+
+/*
+ * The reply of GetStatus by the manager's shortcut (docs/manager.md), which costs the agent at
+ * `path` nothing. It may be 0.1 s old: for people to look at, not for decisions. The caller owns
+ * it. NULL, after half a second at most: there is none, and the agent itself will tell why.
+ */
+json_t *ctl_client_shortcut(const char *path);
 
 /* Of the newest -EREMOTEIO; both owned by the client. */
 const char *ctl_client_error(const struct ctl_client *client);

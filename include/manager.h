@@ -16,6 +16,12 @@
 
 #define MANAGER_PROGRAM "holdfast-manager"
 
+/* What the manager says there, a byte each. */
+enum manager_byte {
+	MANAGER_READY = 'r',
+	MANAGER_WANTS_BOARD = 'b', /* for its shortcut; board_signs.refreshes tells the answer */
+};
+
 enum manager_memory {
 	MANAGER_BOARD,	/* struct board */
 	MANAGER_CORE,	/* the core begins at MANAGER_CORE_AT */

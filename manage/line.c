@@ -18,7 +18,7 @@
 
 /* This process has one question. */
 static struct {
-	int line;
+	int line;      /* -1: see line_go_without() */
 	int client;    /* -1: nobody waits for a reply */
 	bool replying; /* holdfastd knows that */
 	bool replied;
@@ -50,10 +50,17 @@ void line_begin(int line, int client)
 	(void)line_say((struct word){.kind = WORD_TAKEN});
 }
 
+void line_go_without(int client)
+{
+	own.client = client;
+}
+
 uint64_t line_say(struct word word)
 {
 	uint64_t answer = 0;
 
+	if (own.line < 0)
+		return 0;
 	word.pid = getpid();
 	if (send(own.line, &word, sizeof word, MSG_NOSIGNAL) < 0 ||
 	    (word.kind >= WORD_LOOK && recv(own.line, &answer, sizeof answer, 0) <= 0))

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 
 #define OLD_US	 (200 * USEC_PER_MSEC) /* then the board is written anew */
@@ -20,7 +21,8 @@
 static struct {
 	const struct board *board; /* the one that holdfastd writes */
 	int core;
-} agent;
+	int socket; /* the manager's, in a process that has no line; else -1 */
+} agent = {.socket = -1};
 
 static struct {
 	struct board *board;
@@ -178,6 +180,22 @@ static bool copy_all(struct question *q, bool *ret_old)
 	       q->board->config_number == copy.config_number;
 }
 
+/* Returns when holdfastd has written the board anew. */
+static void ask_for_board(void)
+{
+	const struct board_signs *signs = &agent.board->signs;
+	uint64_t before = count_before(&signs->refreshes);
+
+	if (agent.socket < 0) {
+		(void)line_say((struct word){.kind = WORD_LOOK});
+		return;
+	}
+	if (send(agent.socket, &(char){MANAGER_WANTS_BOARD}, 1, MSG_NOSIGNAL) < 0)
+		_exit(EXIT_FAILURE);
+	while (count_before(&signs->refreshes) == before)
+		(void)usleep(BUSY_US);
+}
+
 void look(struct question *q)
 {
 	bool old = false;
@@ -185,9 +203,22 @@ void look(struct question *q)
 	if (!q->core)
 		make_room(q);
 	for (unsigned int i = 0; !copy_all(q, &old) || (old && i < NEWS_MAX); i++)
-		(void)line_say((struct word){.kind = WORD_LOOK});
+		ask_for_board();
 	q->known = nodes_known(q->config, q->core, q->self, q->now);
 	facts_collect(q);
+}
+
+void look_without_line(struct question *q, int socket)
+{
+	agent.socket = socket;
+	if (count_before(&agent.board->signs.fresh_until.us) <= clock_boot().us)
+		ask_for_board();
+	look(q);
+}
+
+const struct ctl_groups *look_groups(void)
+{
+	return &agent.board->groups;
 }
 
 void look_later(struct question *q)

@@ -35,6 +35,7 @@ static void begin(struct question *q, const char *message, size_t n, struct file
 		return;
 	(void)setsid(); /* it goes on if this process is ended */
 	(void)signal(SIGCHLD, SIG_DFL);
+	shortcut_disown();
 	(void)dup2(STDERR_FILENO, STDIN_FILENO); /* the socket is the manager's alone */
 	memcpy(q, message, sizeof(struct asking));
 	q->parameters =
@@ -55,13 +56,20 @@ static int serve(void)
 	if (r < 0)
 		return r;
 	(void)signal(SIGCHLD, SIG_IGN);
-	if (write(STDIN_FILENO, "r", 1) < 0) /* ready */
+	if (write(STDIN_FILENO, &(char){MANAGER_READY}, 1) < 0)
 		return -errno;
-	while ((n = file_receive(STDIN_FILENO, message, sizeof message, 0, &parcel)) > 0) {
+	look_ahead(&question);
+	for (;;) {
+		shortcut_open(&question);
+		shortcut_serve(&question);
+		n = file_receive(STDIN_FILENO, message, sizeof message, 0, &parcel);
+		if (n <= 0)
+			break;
 		begin(&question, message, (size_t)n, parcel);
 		while (parcel.n > 0)
 			(void)close(parcel.fd[--parcel.n]);
 	}
+	shortcut_close();
 	return 0;
 }
 

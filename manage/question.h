@@ -43,6 +43,11 @@ _must_check_ int look_open(struct question *q, const int fds[static MANAGER_MEMO
 /* Reads the configuration if there is a new one, so that not each process has to. */
 void look_ahead(struct question *q);
 void look(struct question *q);
+/* look() by a process that has no line. If the board is not fresh it says so at `socket`, the
+ * manager's, and waits. */
+void look_without_line(struct question *q, int socket);
+/* Who has which right, as holdfastd has looked it up. */
+const struct ctl_groups *look_groups(void);
 /* Waits for a moment, and looks. */
 void look_later(struct question *q);
 void facts_collect(const struct question *q);
@@ -66,10 +71,22 @@ const struct volume_config *needed_volume(const struct question *q);
 /* Works on the question until it is answered. `client` -1: nobody waits. */
 _Noreturn void question_answer(struct question *q, int line, int client);
 
+/* ---- shortcut.c: the status without holdfastd ---- */
+
+/* Listens, once the configuration is known. A failure is logged, and there is no second try. */
+void shortcut_open(const struct question *q);
+/* Serves clients until holdfastd has sent something, or has ended. */
+void shortcut_serve(struct question *q);
+void shortcut_close(void);
+/* In a new process: the socket is to end with the manager. */
+void shortcut_disown(void);
+
 /* ---- line.c: to holdfastd and to the client ---- */
 
 /* This process ends when holdfastd closes the line, whatever it does then. */
 void line_begin(int line, int client);
+/* In its place: holdfastd knows nothing of this client, and words to it are left unsaid. */
+void line_go_without(int client);
 /* Returns the answer of holdfastd, if this kind of word has one. */
 uint64_t line_say(struct word word);
 /* Waits for its turn in another lane. */

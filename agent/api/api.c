@@ -228,9 +228,11 @@ int ctl_start(struct api *api)
 		log_err("another holdfastd is running and uses %s", api->host->config->socket_path);
 	else if (r < 0)
 		log_err("cannot listen on %s: %s", api->host->config->socket_path, strerror(-r));
-	else
-		recall(api);
-	return r;
+	if (r < 0)
+		return r;
+	api->board->groups = *ctl_server_groups(api->ctl);
+	recall(api);
+	return 0;
 }
 
 /* How often the manager is to look at jobs and volumes, and at the line for `systemctl status`

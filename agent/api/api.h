@@ -86,6 +86,7 @@ struct api {
 	ha_time round_at;		   /* of the last round, */
 	uint64_t round_news;		   /* and the board's news then */
 	bool well;			   /* by its verdict */
+	ha_time stats_at;		   /* when monitors were asked last for the shortcut */
 	ha_time reach_at;		   /* when the ways of commands are tried next */
 };
 
@@ -96,6 +97,8 @@ void ctl_stop(struct api *api);
 /* The core is changed only between these two: the manager copies it at other times. */
 void board_turn_begins(struct board *board, ha_time now);
 void board_turn_ends(struct board *board);
+/* Something may change that is no event: the next status needs a new board. */
+void board_spoil(struct board *board);
 /* Keeps what the status tells of an event. `event`: as this node counts now. */
 void board_heard(struct api *api, const struct event *event, const struct event_record *record);
 /* Once a second: notes since when members are missing on a quorum disk that works here. */

@@ -10,7 +10,8 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#define LINK_US USEC_PER_MSEC /* for each link: their figures take long, and are not made anew */
+#define FRESH_US (100 * USEC_PER_MSEC)
+#define LINK_US	 USEC_PER_MSEC /* for each link: their figures take long, and are not made anew */
 
 #define COUNT(list)	    (sizeof(list) / sizeof *(list))
 #define COPY_TEXT(to, text) (void)snprintf(to, sizeof(to), "%s", or_empty(text))
@@ -380,6 +381,26 @@ void board_write(struct api *api, bool changing)
 	write_nodes(api, now, b);
 	write_copies(api, now, b);
 	count_on(&b->signs.board_count);
+}
+
+void board_refresh(struct api *api, bool changing)
+{
+	struct board_signs *signs = &api->board->signs;
+	ha_time now = clock_boot();
+
+	/* Not each time: the monitors' answer spoils the board, which would be wanted again. */
+	if (api->host->config->n_monitors && ha_time_since(now, api->stats_at) >= FRESH_US) {
+		api->stats_at = now;
+		monitor_stats_refresh(api->monitors);
+	}
+	board_write(api, changing);
+	__atomic_store_n(&signs->fresh_until.us, now.us + FRESH_US, __ATOMIC_RELEASE);
+	count_on(&signs->refreshes);
+}
+
+void board_spoil(struct board *board)
+{
+	__atomic_store_n(&board->signs.fresh_until.us, 0, __ATOMIC_RELEASE);
 }
 
 int board_open(struct api *api)

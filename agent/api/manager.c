@@ -533,16 +533,19 @@ static int on_opened(void *userdata)
 					    [MANAGER_EVENTS] = store_events_fd(m->api->store)}};
 
 	m->ready = m->hangs = false;
+	board_write(m->api, manager_is_changing(m)); /* it needs the configuration to listen */
 	return file_send(m->process.fd, "m", 1, memory);
 }
 
-static bool on_ready(void *userdata)
+static bool on_byte(void *userdata)
 {
 	struct manager *m = userdata;
-	char word;
-	ssize_t n = recv(m->process.fd, &word, 1, MSG_DONTWAIT);
+	char byte = 0;
+	ssize_t n = recv(m->process.fd, &byte, 1, MSG_DONTWAIT);
 
-	m->ready |= n > 0;
+	m->ready |= byte == MANAGER_READY;
+	if (byte == MANAGER_WANTS_BOARD)
+		board_refresh(m->api, manager_is_changing(m));
 	return n > 0 || (n < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
@@ -583,7 +586,7 @@ int manager_new(struct api *api, struct manager **ret)
 					.pause_max_us = PAUSE_MAX_US,
 					.userdata = m,
 					.opened = on_opened,
-					.spoke = on_ready,
+					.spoke = on_byte,
 					.ended = on_ended,
 					.fd = -1};
 	if (program_find(MANAGER_PROGRAM, m->program) < 0)

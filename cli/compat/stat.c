@@ -157,11 +157,9 @@ int compat_stat(struct compat *c)
 	if (c->given.name && !view->parts)
 		return compat_usage(c);
 	/* A node that is not in the cluster asks one that is, but with --local. */
-	if (quiet && !has(c, 'l'))
-		call_member(&c->cli, quiet);
+	code = call_status_to_show(&c->cli, has(c, 'l') ? NULL : quiet, &status);
 	if (quiet)
 		(void)fclose(quiet);
-	code = call_status(&c->cli, &status);
 	if (code == CLI_OK && view->parts & RENDER_RESOURCES)
 		code = add_addresses(c, status);
 	if (code != CLI_OK)

@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The manager (docs/manager.md) may hang, starve and die: no service or failover depends on it, and who asks gets his answer from the next one."""
+import json
 import os
 import random
 import shutil
 import signal
+import subprocess
 
 import scenarios
 import trouble
@@ -46,6 +48,50 @@ def manager_dies(tag):
             check(c.holders() == [owner], 'it was not moved')
         c.wait('the follower to tell of the moves', lambda: followed() > lines)
         return f'each question was answered; longest silence {silence:.0f} ms'
+
+
+def read_shortcut(path, uid=0):
+    """All that a user gets who connects."""
+    code = 'import socket, sys; s = socket.socket(socket.AF_UNIX); s.connect(sys.argv[1]); print(len(s.makefile("rb").read()))'
+    folder, name = os.path.split(path)
+    return int(subprocess.run(['/usr/bin/python3', '-c', code, name], cwd=folder, user=uid, group=uid, extra_groups=[], capture_output=True, check=True).stdout)
+
+
+def status_shortcut(tag):
+    """`holdfast status` needs no connection to the agent, and yet tells nothing old, nothing to strangers, and nothing for an agent that hangs."""
+    with Cluster(tag=tag).up() as c:
+        owner = c.wait_stable()
+        asked = other(c, owner)
+        path = c.socket(asked)
+        os.rename(path, f'{path}.away')
+        os.mknod(path)
+        c.wait('a status without the socket of the agent', lambda: c.cli(asked, 'status', check=False).returncode == 0)
+        os.rename(f'{path}.away', path)
+
+        for _ in range(10):
+            owner = other(c, owner)
+            c.cli(asked, 'status', check=False)
+            c.cli(asked, 'group', 'move', 'web', owner, '--wait')
+            shown = json.loads(c.cli(asked, 'status', '--json', check=False).stdout)['groups'][0]
+            check(shown['current'] == owner, f'moved to {owner}, but: {shown}')
+
+        c.wait('a status for root', lambda: read_shortcut(f'{path}.status') > 0)
+        check(read_shortcut(f'{path}.status', 65534) == 0, 'a stranger got something')
+
+        os.rename(path, f'{path}.away')
+        os.mknod(path)
+        os.chown(path, 65534, -1)  # now the manager is somebody else than who owns the agent's socket
+        check('not reachable' in c.cli(asked, 'status', check=False).stderr, 'the shortcut of another user was believed')
+        os.rename(f'{path}.away', path)
+
+        c.agents[asked].send_signal(signal.SIGSTOP)
+        c.wait('silence for an agent that hangs', lambda: read_shortcut(f'{path}.status') == 0)
+        c.agents[asked].send_signal(signal.SIGCONT)
+        c.wait('a status again', lambda: read_shortcut(f'{path}.status') > 0)
+        c.agents[asked].terminate()
+        c.agents[asked].wait()
+        check('not reachable' in c.cli(asked, 'status', check=False).stderr, 'a status of an agent that has ended')
+        return 'fresh after 10 moves; nothing for a stranger'
 
 
 def manager_troubled(tag):
@@ -98,5 +144,5 @@ def manager_upgraded(tag):
         return 'the former manager was started again; a node without one took a command'
 
 
-ALL = [manager_upgraded]
+ALL = [manager_upgraded, status_shortcut]
 ALONE = [manager_dies, manager_troubled]

@@ -15,6 +15,7 @@ TEST(socket_file, setup, teardown)
 
 	assert_int_equal(stat(path, &st), 0);
 	assert_int_equal(st.st_mode & 0777, 0666);
+	assert_false(ctl_server_groups(f->server)->of[CTL_ACCESS_NONE].known);
 	assert_int_equal(ctl_server_new(f->event, &config, &second), -EADDRINUSE);
 	assert_null(second);
 	assert_int_equal(access(path, F_OK), 0); /* the living one's is still there */
@@ -76,6 +77,9 @@ TEST(local_sockets, setup, teardown)
 	assert_int_equal(ctl_peer_path(path, &beside), 0);
 	assert_int_equal(strncmp(beside.sun_path, path, strlen(directory)), 0);
 	assert_string_equal(strrchr(beside.sun_path, '/'), "/" CTL_PEER_SOCKET);
+	assert_int_equal(ctl_shortcut_path("agent.sock", &address), 0);
+	assert_string_equal(address.sun_path, "agent.sock.status");
+	assert_null(ctl_client_shortcut(path));
 	assert_int_equal(ctl_peer_path("agent.sock", &address), 0);
 	assert_string_equal(address.sun_path, CTL_PEER_SOCKET);
 	assert_int_equal(ctl_listener_open(&listener, beside.sun_path), 0);
