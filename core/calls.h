@@ -361,22 +361,8 @@ bool found_astray(const struct core *c, uint16_t index);
 /* A resource of the group is astray, or still looked for: the group does not start here yet. */
 bool found_in_the_way(const struct core *c, uint16_t group);
 
-/* ---- goal.c: what is to run on this node ---- */
-void goal_update(struct core *c, uint16_t group);
-/* The group failed here: all of it is stopped, and the coordinator places it elsewhere (G6).
- * `resource`: which one; UINT16_MAX. `cause`: FAILURE or MONITOR. */
-void group_fail(struct core *c, uint16_t group, uint16_t resource, enum intent_cause cause);
-/* A final action: everything of it is stopped here, and nobody else is given it (rule G14). */
-void group_halt(struct core *c, uint16_t group);
-/* Restarted in place (rule M2): `resource` and what depends on it; UINT16_MAX: all of the group. */
-void group_restart(struct core *c, uint16_t group, uint16_t resource);
-/* A resource of the group is being started or stopped. */
-bool group_busy(const struct core *c, uint16_t group);
-/* A final action: the resource and its dependents stay stopped here until the next order. */
-void resource_halt(struct core *c, uint16_t index);
-
 /* ---- final.c: takes a final action, with its event. `alone`: also if no other node is healthy;
- * else false (F2). For NONE and CONTINUE there is only the event. */
+ * else false (F2). Of those that end no service there is only the event: see group_final(). */
 bool final_take(struct core *c, enum final_action action, bool alone,
 		const struct final_origin *origin);
 /* Does `action` to this machine, at once. The driver says what became of it. */
@@ -392,25 +378,22 @@ bool volume_may_start(struct core *c, uint16_t index);
 /* Fills in how the resource's volume is to be promoted: alone, by force. */
 void volume_order(const struct core *c, uint16_t index, struct core_action *start);
 
-/* ---- resource.c: operations on single resources ---- */
-void resource_start(struct core *c, uint16_t index);
-void resource_stop(struct core *c, uint16_t index);
-void resource_kill(struct core *c, uint16_t index);
+/* ---- group.c: this node's groups and their resources ---- */
+void group_init(struct core *c, const bool *leftovers);
+void group_step(struct core *c);
 void resource_done(struct core *c, const struct core_event *event);
 void resource_lost(struct core *c, const struct core_event *event);
 void resource_expire(struct core *c);
-
-/* ---- drive.c: their order within a group ---- */
-void drive_up(struct core *c, uint16_t group);
-void drive_down(struct core *c, uint16_t group);
-void drive_astray(struct core *c, uint16_t group);
-void drive_addresses(struct core *c);
-/* The resource runs, or counts as if it did: what depends on it may run. */
-bool resource_serves(const struct core *c, uint16_t index);
-
-/* ---- group.c ---- */
-void group_init(struct core *c, const bool *leftovers);
-void group_step(struct core *c);
+/* The group failed here: all of it is stopped, and the coordinator places it elsewhere (G6).
+ * `resource`: which one; UINT16_MAX. `cause`: FAILURE or MONITOR. */
+void group_fail(struct core *c, uint16_t group, uint16_t resource, enum intent_cause cause);
+/* final_take(), also of the actions that stop a group or a resource. */
+bool group_final(struct core *c, enum final_action action, bool alone,
+		 const struct final_origin *origin);
+/* Restarted in place (rule M2): `resource` and what depends on it; UINT16_MAX: all of the group. */
+void group_restart(struct core *c, uint16_t group, uint16_t resource);
+/* A resource of the group is being started or stopped. */
+bool group_busy(const struct core *c, uint16_t group);
 /* Rule G16, of this node. */
 void group_obstacle(struct core *c, const struct core_event *event);
 

@@ -106,12 +106,7 @@ bool final_take(struct core *c, enum final_action action, bool alone,
 		return false;
 	}
 	say(c, EVENT_FINAL_ACTION, action, origin);
-	if (action == FINAL_STOP_GROUP && origin->group < c->cfg.n_groups)
-		group_halt(c, origin->group);
-	else if (action == FINAL_STOP_RESOURCE && origin->resource < c->cfg.n_resources)
-		resource_halt(c, origin->resource);
-	else
-		end_service(c, action, origin);
+	end_service(c, action, origin);
 	return true;
 }
 

@@ -2,7 +2,7 @@
 /*
  * Which node runs which group. Only the coordinator of the view (the present members) decides that,
  * and it starts and stops nothing: it writes the group's row (struct group_intent), heartbeats
- * carry the row to all nodes, and each node obeys it (goal.c). A row says whether the group is
+ * carry the row to all nodes, and each node obeys it (group.c). A row says whether the group is
  * wanted, its owner (the one node that may run it), its target (where it should go next), and the
  * cause of the last change.
  *

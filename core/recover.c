@@ -228,10 +228,10 @@ static void take_final(struct core *c, uint16_t monitor)
 	if (cfg->final == FINAL_STOP_GROUP && origin.group == UINT16_MAX) {
 		for (origin.group = 0; origin.group < c->cfg.n_groups; origin.group++)
 			if (group_active(c, origin.group))
-				(void)final_take(c, cfg->final, cfg->final_alone, &origin);
+				(void)group_final(c, cfg->final, cfg->final_alone, &origin);
 		return;
 	}
-	(void)final_take(c, cfg->final, cfg->final_alone, &origin);
+	(void)group_final(c, cfg->final, cfg->final_alone, &origin);
 }
 
 static void act(struct core *c, uint16_t monitor, enum recovery_stage stage)
