@@ -78,6 +78,8 @@ bool core_settled(const struct core *c, unsigned int node);
 /* Rule C3: rows of this peer mean what ours mean. */
 bool core_same_objects(const struct core *c, unsigned int node);
 bool core_suspended(const struct core *c);
+/* Rule K11: what is taken away now would wait for that member to say that it has stopped. */
+bool core_any_stalled(const struct core *c);
 /* This node is the coordinator, and may write rows now (N2, N3). */
 bool core_decides(const struct core *c);
 bool place_failed(const struct core *c, uint16_t group, unsigned int node);
@@ -566,16 +568,6 @@ bool operate_written(const struct core *c, const struct request *r);
 void operate_config_ready(struct core *c, const struct core_event *event);
 void operate_config_step(struct core *c);
 
-/* ---- move.c: groups that go to another node although they run ---- */
-/* Rule K11: what is taken away now would wait for that member to say that it has stopped. */
-bool move_any_stalled(const struct core *c);
-/* The group and those of its team that have a node are sent to `target`. True if any is. */
-bool move_send(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
-/* Moves without a command, if nothing would hold them up: to a better node (G16, M9); back (G9). */
-bool move_where_reached(struct core *c, uint16_t group);
-bool move_back(struct core *c, uint16_t group);
-bool move_together(struct core *c, uint16_t group); /* G21: with those whom it follows */
-
 /* ---- command.c: commands about groups and resources ---- */
 uint8_t command_group_start(struct core *c, const struct request *r);
 uint8_t command_group_stop(struct core *c, const struct request *r);
@@ -583,6 +575,13 @@ uint8_t command_group_move(struct core *c, const struct request *r);
 uint8_t command_group_pause(struct core *c, const struct request *r);
 uint8_t command_resource_start(struct core *c, const struct request *r);
 uint8_t command_resource_stop(struct core *c, const struct request *r);
+/* The group and those of its team that have a node are sent to `target`. True if any is. */
+bool command_set_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
+
+/* ---- move.c: moves without a command, if nothing would hold them up ---- */
+bool move_where_reached(struct core *c, uint16_t group); /* G16, M9: to a better node */
+bool move_back(struct core *c, uint16_t group);		 /* G9 */
+bool move_together(struct core *c, uint16_t group);	 /* G21: with those whom it follows */
 
 /* ---- request.c ---- */
 void request_enter(struct core *c, const struct core_event *event);

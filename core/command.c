@@ -1,8 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What the coordinator makes of commands about groups and resources (rules N4, G8 to G13). */
+/*
+ * What the coordinator makes of commands about groups and resources (rules N4, G8 to G13), when
+ * request.c has brought them here. A command starts and stops nothing: it is refused, or it writes
+ * the group's row. The rest follows from the row: the former owner stops the group (group.c), and
+ * a group without an owner is given to a node (place.c), best to the target in the row.
+ *
+ * Each command_*() for a request returns an enum answer_code; ANSWER_NONE: the row is written.
+ */
 #include "core/internal.h"
 
 #include <string.h>
+
+/* ---- where the group is ---- */
 
 static bool active(uint8_t state)
 {
@@ -41,35 +50,6 @@ static bool settled(const struct core *c, uint16_t group)
 	       !place_failed(c, group, row->owner);
 }
 
-/* An order: whatever is known of failures is forgotten (rules G6, G8, G10). */
-static void write_group_row(struct core *c, const struct request *r, uint16_t group, uint8_t wanted)
-{
-	struct group_intent *row = &c->intents[group];
-
-	row->version = intent_next_version(c);
-	row->request = r->id;
-	row->wanted = wanted;
-	row->paused = false;
-	row->attempt = next_attempt(row->attempt);
-	row->failovers = 0;
-	c->groups[group].retries = 0;
-	intent_changed(c);
-}
-
-/* As write_group_row(), and the group is placed anew, best at `target`. */
-static void place_anew(struct core *c, const struct request *r, uint16_t group, uint8_t target)
-{
-	struct group_intent *row = &c->intents[group];
-
-	if (row->owner != NODE_NONE)
-		c->groups[group].last_owner = row->owner;
-	row->owner = NODE_NONE;
-	row->target = target;
-	row->cause = CAUSE_ADMIN;
-	c->groups[group].under_way = true;
-	write_group_row(c, r, group, WANTED_ONLINE);
-}
-
 /* One of these resources failed to start or stop on `node`: an order to start has a meaning. */
 static bool has_failed(const struct core *c, uint16_t first, uint16_t end, uint8_t node)
 {
@@ -88,6 +68,19 @@ static bool group_has_failed(const struct core *c, uint16_t group)
 
 	return has_failed(c, g->first, (uint16_t)(g->first + g->n), c->intents[group].owner);
 }
+
+/* Where the group is well, or is sent from there; NODE_NONE: it can still start where an order
+ * says. */
+static uint8_t running_on(const struct core *c, uint16_t group)
+{
+	const struct group_intent *row = &c->intents[group];
+
+	if (row->wanted != WANTED_ONLINE || !settled(c, group) || group_has_failed(c, group))
+		return NODE_NONE;
+	return team_is_sent(row) ? row->target : row->owner;
+}
+
+/* ---- where it may go ---- */
 
 /* A named target must be in the group's list and be able to take it now. */
 static uint8_t check_target(const struct core *c, uint16_t group, uint8_t target)
@@ -125,17 +118,6 @@ static uint8_t check_team(const struct core *c, uint16_t group, uint8_t target)
 	return code;
 }
 
-/* Where the group is well, or is sent from there; NODE_NONE: it can still start where an order
- * says. */
-static uint8_t running_on(const struct core *c, uint16_t group)
-{
-	const struct group_intent *row = &c->intents[group];
-
-	if (row->wanted != WANTED_ONLINE || !settled(c, group) || group_has_failed(c, group))
-		return NODE_NONE;
-	return team_is_sent(row) ? row->target : row->owner;
-}
-
 /* Whether the group may start on `target`, or anywhere: not apart from those that it follows. */
 static uint8_t check_start(const struct core *c, uint16_t group, uint8_t target)
 {
@@ -150,6 +132,37 @@ static uint8_t check_start(const struct core *c, uint16_t group, uint8_t target)
 	    team_is_elsewhere(c, group, target))
 		return ANSWER_TOGETHER;
 	return code;
+}
+
+/* ---- its row ---- */
+
+/* An order: whatever is known of failures is forgotten (rules G6, G8, G10). */
+static void write_group_row(struct core *c, const struct request *r, uint16_t group, uint8_t wanted)
+{
+	struct group_intent *row = &c->intents[group];
+
+	row->version = intent_next_version(c);
+	row->request = r->id;
+	row->wanted = wanted;
+	row->paused = false;
+	row->attempt = next_attempt(row->attempt);
+	row->failovers = 0;
+	c->groups[group].retries = 0;
+	intent_changed(c);
+}
+
+/* As write_group_row(), and the group is placed anew, best at `target`. */
+static void place_anew(struct core *c, const struct request *r, uint16_t group, uint8_t target)
+{
+	struct group_intent *row = &c->intents[group];
+
+	if (row->owner != NODE_NONE)
+		c->groups[group].last_owner = row->owner;
+	row->owner = NODE_NONE;
+	row->target = target;
+	row->cause = CAUSE_ADMIN;
+	c->groups[group].under_way = true;
+	write_group_row(c, r, group, WANTED_ONLINE);
 }
 
 /* ---- single resources (rule G12) ---- */
@@ -235,7 +248,7 @@ uint8_t command_resource_stop(struct core *c, const struct request *r)
 	return ANSWER_NONE;
 }
 
-/* ---- groups ---- */
+/* ---- groups: start, stop, pause ---- */
 
 uint8_t command_group_start(struct core *c, const struct request *r)
 {
@@ -304,6 +317,8 @@ uint8_t command_group_pause(struct core *c, const struct request *r)
 	return ANSWER_NONE;
 }
 
+/* ---- groups: move ---- */
+
 /* The next one of the group's list after `current` that can take it, best in good company. */
 static uint8_t next_target(const struct core *c, uint16_t group, uint8_t current)
 {
@@ -326,6 +341,24 @@ static uint8_t next_target(const struct core *c, uint16_t group, uint8_t current
 	return second;
 }
 
+bool command_set_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause)
+{
+	bool any = false;
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		struct group_intent *row = &c->intents[g];
+
+		if (!team_has(c, group, g) || row->wanted != WANTED_ONLINE ||
+		    row->owner == NODE_NONE || (row->owner == target && !team_is_sent(row)))
+			continue;
+		row->version = intent_next_version(c);
+		row->target = target;
+		row->cause = g == group ? cause : (uint8_t)CAUSE_TOGETHER;
+		any = true;
+	}
+	return any;
+}
+
 /* The group's team goes with it, also to a node where one of them has failed before. */
 static void move_anew(struct core *c, const struct request *r, uint8_t target)
 {
@@ -342,7 +375,7 @@ static void move_anew(struct core *c, const struct request *r, uint8_t target)
 		other->failovers = 0;
 		any = true;
 	}
-	(void)move_send(c, r->group, target, CAUSE_ADMIN);
+	(void)command_set_target(c, r->group, target, CAUSE_ADMIN);
 	if (any && row->owner != NODE_NONE)
 		write_group_row(c, r, r->group, WANTED_ONLINE);
 	else

@@ -138,6 +138,17 @@ bool core_suspended(const struct core *c)
 	return c->cluster.mode == CLUSTER_SUSPENDED;
 }
 
+bool core_any_stalled(const struct core *c)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, own(c)->installed.members) {
+		if (c->peers[n].stalled)
+			return true;
+	}
+	return false;
+}
+
 /* Whom node `n` hears, by its newest vector, in the incarnation we know. */
 static node_mask hears(const struct core *c, unsigned int n)
 {

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Groups that go to another node although they run (rules G9, G16, G21). Their rows are told the
- * target here; place.c takes them away, in good order.
+ * Groups that the coordinator moves although they run, and without a command: to a better node,
+ * back, or with their team (rules G9, G16, G21, M9). Their rows are told the target as by a command
+ * (command.c); place.c takes them away, in good order.
  */
 #include "core/internal.h"
 
@@ -29,24 +30,13 @@ static void damper_note(const struct core *c, struct damper *d)
 	d->at = c->now;
 }
 
-bool move_any_stalled(const struct core *c)
-{
-	unsigned int n;
-
-	node_mask_for_each (n, own(c)->installed.members) {
-		if (c->peers[n].stalled)
-			return true;
-	}
-	return false;
-}
-
 /* The group runs where it belongs, and only there: it could be given to another node at once. */
 static bool can_go(const struct core *c, uint16_t group)
 {
 	const struct group_intent *row = &c->intents[group];
 	unsigned int n;
 
-	if (move_any_stalled(c) || core_suspended(c) || row->wanted != WANTED_ONLINE ||
+	if (core_any_stalled(c) || core_suspended(c) || row->wanted != WANTED_ONLINE ||
 	    row->owner == NODE_NONE || team_is_sent(row) ||
 	    c->peers[row->owner].groups[group].state != GROUP_ONLINE)
 		return false;
@@ -92,24 +82,6 @@ static bool team_can_go(const struct core *c, uint16_t group, bool back)
 	return true;
 }
 
-bool move_send(struct core *c, uint16_t group, uint8_t target, uint8_t cause)
-{
-	bool any = false;
-
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct group_intent *row = &c->intents[g];
-
-		if (!team_has(c, group, g) || row->wanted != WANTED_ONLINE ||
-		    row->owner == NODE_NONE || (row->owner == target && !team_is_sent(row)))
-			continue;
-		row->version = intent_next_version(c);
-		row->target = target;
-		row->cause = g == group ? cause : (uint8_t)CAUSE_TOGETHER;
-		any = true;
-	}
-	return any;
-}
-
 /* How long a move waits: a monitor that fails on `node` may be about to fail elsewhere, too. */
 static uint64_t lag_us(const struct core *c, unsigned int node)
 {
@@ -146,7 +118,7 @@ static bool move_where_preferred(struct core *c, uint16_t group)
 		return false;
 	}
 	g->worse_since = HA_TIME_ZERO;
-	if (!move_send(c, group, target, CAUSE_GATE))
+	if (!command_set_target(c, group, target, CAUSE_GATE))
 		return false;
 	row->failovers = (uint8_t)(row->failovers + (row->failovers < FAILOVERS_HALTED - 1));
 	return true;
@@ -168,7 +140,7 @@ bool move_where_reached(struct core *c, uint16_t group)
 	if (c->peers[row->owner].groups[group].obstacle != OBSTACLE_LINK)
 		return move_where_preferred(c, group);
 	target = place_other(c, group, ~node_bit(row->owner));
-	return target != NODE_NONE && move_send(c, group, target, CAUSE_LINK);
+	return target != NODE_NONE && command_set_target(c, group, target, CAUSE_LINK);
 }
 
 /*
@@ -195,7 +167,7 @@ bool move_back(struct core *c, uint16_t group)
 		return false;
 	if (link)
 		damper_note(c, returns);
-	return move_send(c, group, target, CAUSE_FAILBACK);
+	return command_set_target(c, group, target, CAUSE_FAILBACK);
 }
 
 /*
@@ -219,7 +191,7 @@ bool move_together(struct core *c, uint16_t group)
 		return false;
 	target = place_other(c, group, core_all(c));
 	if (target == NODE_NONE || !(failed || damper_allows(c, pulls)) ||
-	    !move_send(c, group, target, CAUSE_TOGETHER))
+	    !command_set_target(c, group, target, CAUSE_TOGETHER))
 		return false;
 	if (!failed)
 		damper_note(c, pulls);

@@ -316,7 +316,7 @@ static bool has_to_wait(struct core *c, const struct request *r)
 	bool takes =
 		r->kind == REQUEST_GROUP_MOVE || (about(r) == ABOUT_NODE && kinds[r->kind].moves);
 
-	return (takes && move_any_stalled(c) && !core_suspended(c) && !already_written(c, r)) ||
+	return (takes && core_any_stalled(c) && !core_suspended(c) && !already_written(c, r)) ||
 	       (about(r) == ABOUT_SITE && !site_may_decide(c));
 }
 
