@@ -585,21 +585,21 @@ bool move_together(struct core *c, uint16_t group);	 /* G21: with those whom it 
 
 /* ---- request.c ---- */
 void request_enter(struct core *c, const struct core_event *event);
+void request_tell(const struct core *c, struct vector_head *h); /* in a heartbeat */
 void request_step(struct core *c);
 ha_time request_deadline(const struct core *c);
 
 /* ---- place.c: as coordinator, which node runs which group ---- */
 void place_step(struct core *c);
 
-/* ---- intent.c: rows of others, and what goes to disk ---- */
-void intent_merge(struct core *c, const struct vector *v);
+/* ---- persist.c: what goes to disk ---- */
 void persist_step(struct core *c);
 void persist_done(struct core *c, uint64_t generation, int result);
 
-/* ---- hear.c: takes in a vector ---- */
-void detect_vector(struct core *c, const struct vector *v, uint8_t link);
+/* ---- vector.c: what heartbeats carry ---- */
+void vector_heard(struct core *c, const struct vector *v, uint8_t link);
 
-/* ---- send.c ---- */
+/* ---- send.c: when they are sent ---- */
 void send_step(struct core *c);
 ha_time send_deadline(const struct core *c);
 

@@ -220,7 +220,7 @@ static void take_event(struct core *c, const struct core_event *event)
 {
 	switch ((unsigned int)event->type) {
 	case CORE_EVENT_VECTOR:
-		detect_vector(c, event->vector.vector, event->vector.link);
+		vector_heard(c, event->vector.vector, event->vector.link);
 		break;
 	case CORE_EVENT_PERSISTED:
 		persist_done(c, event->persisted.generation, event->persisted.result);

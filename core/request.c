@@ -1,7 +1,19 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Admin commands: entering here, travelling to the coordinator, answered there (rule N4). */
+/*
+ * The way of an admin command, a request, to the coordinator and of its answer back (rule N4):
+ *  1. It enters the queue of the node where it was given: request_enter().
+ *  2. Each heartbeat of that node carries the first request of the queue: request_tell(). The
+ *     other nodes keep the newest head of each peer (vector.c), and so that request.
+ *  3. The coordinator has it carried out, once, by the table below: coordinate(). That writes a
+ *     row. It is accepted when that row is on the disk of every member: finish_answers().
+ *  4. The coordinator's heartbeats carry the answer. The first node finds it there, and gives it
+ *     to its agent: follow_own().
+ * request_step(), at the end, does 3 and 4.
+ */
 #include "core/internal.h"
 #include "util/hash.h"
+
+/* ---- kinds of requests ---- */
 
 enum about {
 	ABOUT_NOTHING,
@@ -148,6 +160,16 @@ uint64_t core_newest(const struct core *c, const struct request *r)
 	return 0;
 }
 
+/* The sender of the order did not know what is wanted by now. */
+static bool came_second(const struct core *c, const struct request *r)
+{
+	uint64_t order = core_newest(c, r);
+
+	return order && r->value && r->value != order && r->value != VALUE_PERMIT;
+}
+
+/* ---- 1. a request enters ---- */
+
 /* What {operand} of the catalogue shows: the index, ratio, force or hash that its kind names. */
 static uint64_t operand(const struct request *r)
 {
@@ -172,20 +194,6 @@ static void answer_token(struct core *c, uint64_t token, const struct request *r
 	e->arg[1] = r->id.number;
 	e->arg[2] = code;
 	e->arg[3] = operand(r);
-}
-
-static bool wants_start(const struct core *c, const struct request *r)
-{
-	return r->kind == REQUEST_CLUSTER_START ||
-	       (r->kind == REQUEST_NODE_START && is_self(c, r->target));
-}
-
-/* The sender of the order did not know what is wanted by now. */
-static bool came_second(const struct core *c, const struct request *r)
-{
-	uint64_t order = core_newest(c, r);
-
-	return order && r->value && r->value != order && r->value != VALUE_PERMIT;
 }
 
 static void enqueue(struct core *c, const struct request *r, uint64_t token, bool restarted)
@@ -233,16 +241,19 @@ void request_enter(struct core *c, const struct core_event *event)
 	}
 }
 
-static void queue_pop(struct core *c, uint8_t code)
+/* ---- 2. heartbeats carry it, and the answers ---- */
+
+void request_tell(const struct core *c, struct vector_head *h)
 {
-	if (c->queue[0].restarted && code == ANSWER_NOTHING_TO_DO)
-		code = ANSWER_ACCEPTED; /* what was to be done began when it entered */
-	answer_token(c, c->queue[0].token, &c->queue[0].request, code);
-	c->n_queue--;
-	for (uint32_t i = 0; i < c->n_queue; i++)
-		c->queue[i] = c->queue[i + 1];
-	todo(c, TODO_AGAIN);
+	if (c->n_queue)
+		h->request = c->queue[0].request;
+	h->n_answers = 0;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		if (is_coordinator(c) && own(c)->answers[n].id.number)
+			h->answers[h->n_answers++] = own(c)->answers[n];
 }
+
+/* ---- 3. the coordinator decides ---- */
 
 /* A row that a former coordinator wrote for this very command. */
 static bool already_written(const struct core *c, const struct request *r)
@@ -379,6 +390,19 @@ static void finish_answers(struct core *c)
 	}
 }
 
+/* ---- 4. the answer comes back ---- */
+
+static void queue_pop(struct core *c, uint8_t code)
+{
+	if (c->queue[0].restarted && code == ANSWER_NOTHING_TO_DO)
+		code = ANSWER_ACCEPTED; /* what was to be done began when it entered */
+	answer_token(c, c->queue[0].token, &c->queue[0].request, code);
+	c->n_queue--;
+	for (uint32_t i = 0; i < c->n_queue; i++)
+		c->queue[i] = c->queue[i + 1];
+	todo(c, TODO_AGAIN);
+}
+
 /* Whose answer we wait for: our coordinator, or outside of a view the newest one we hear of. */
 static uint8_t coordinator_known(const struct core *c)
 {
@@ -451,6 +475,14 @@ static void follow_own(struct core *c)
 		queue_pop(c, ANSWER_TIMEOUT);
 }
 
+/* ---- commands that bring this node back ---- */
+
+static bool wants_start(const struct core *c, const struct request *r)
+{
+	return r->kind == REQUEST_CLUSTER_START ||
+	       (r->kind == REQUEST_NODE_START && is_self(c, r->target));
+}
+
 /* A row tells this node to leave, or to come back. */
 static void obey_node_row(struct core *c)
 {
@@ -488,6 +520,8 @@ static void come_by_request(struct core *c)
 		mode_restart(c);
 	}
 }
+
+/* ---- each step ---- */
 
 void request_step(struct core *c)
 {

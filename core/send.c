@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The vector: what it says, and when it is sent (each interval, and soon after a change). */
+/* When the vector is sent (each interval, and soon after a change), and who gets all of its rows.
+ * What it says is in vector.c. */
 #include "core/internal.h"
 #include "util/hash.h"
 
@@ -313,106 +314,4 @@ ha_time send_deadline(const struct core *c)
 	if (todo_is(c, TODO_SEND))
 		t = ha_time_min(t, ha_time_add(c->last_sent, min_gap_us(c)));
 	return t;
-}
-
-static uint32_t saturate(uint64_t v)
-{
-	return v > UINT32_MAX ? UINT32_MAX : (uint32_t)v;
-}
-
-static uint16_t epochs_since(uint64_t earlier, uint64_t epoch)
-{
-	uint64_t n = epoch > earlier ? epoch - earlier : 0;
-
-	return n > UINT16_MAX ? UINT16_MAX : (uint16_t)n;
-}
-
-/* Says "granted" and notes it in the same breath (rules L1, L4). */
-static struct peer_entry make_entry(struct core *c, uint8_t n, ha_time now)
-{
-	struct peer *p = &c->peers[n];
-	struct peer_entry e = {
-		.incarnation = p->echo_incarnation,
-		.stamp = p->echo_stamp,
-		.heard = p->heard,
-		.paths = p->paths,
-		.age_us = saturate(ha_time_since(now, p->echo_received)),
-	};
-
-	if (is_self(c, n))
-		return (struct peer_entry){.incarnation = own(c)->incarnation,
-					   .stamp = now,
-					   .paths = (uint8_t)c->lull.pacers};
-	if (!p->echo_incarnation) { /* by our disk only (rule P6) */
-		e.incarnation = p->blank ? 0 : p->known;
-		e.stamp = p->known_stamp;
-		e.age_us = UINT32_MAX;
-	} else if (e.age_us == UINT32_MAX) {
-		e.age_us--;
-	}
-	if (lease_grants(c, n)) {
-		e.grant = true;
-		p->granted_clear = ha_time_max(
-			p->granted_clear,
-			ha_time_add(p->echo_received, lease_clear_us(c, own(c)->lease_us)));
-	}
-	e.clear_us = saturate(ha_time_since(p->granted_clear, now));
-	if (node_mask_has(c->delegated, n)) { /* rule K9: our kernel may be granting right now */
-		e.clear_us = UINT32_MAX;
-		c->told_delegated |= c->delegation.incarnation[n] ? 0 : node_bit(n);
-	}
-	return e;
-}
-
-static void fill_rows(struct core *c, struct vector *v)
-{
-	const struct peer *told = &c->peers[c->self];
-
-	v->n_groups = c->cfg.n_groups;
-	v->n_resources = c->cfg.n_resources;
-	v->n_monitors = c->cfg.n_monitors;
-	v->n_nodes = v->n_fences = c->cfg.n_nodes;
-	v->n_volumes = c->cfg.n_volumes;
-	v->group_intents = c->intents;
-	v->node_intents = c->node_intents;
-	v->monitor_intents = c->monitor_intents;
-	v->group_actuals = told->groups;
-	v->resource_actuals = told->resources;
-	v->monitor_actuals = told->monitors;
-	v->fences = told->fences;
-	v->volume_intents = c->volume_intents;
-	v->volume_actuals = told->volumes;
-}
-
-static void fill_answers(const struct core *c, struct vector_head *h)
-{
-	h->n_answers = 0;
-	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		if (is_coordinator(c) && own(c)->answers[n].id.number)
-			h->answers[h->n_answers++] = own(c)->answers[n];
-}
-
-const struct vector *core_vector(struct core *c, ha_time now)
-{
-	struct vector_head *h = &c->out.head;
-
-	now = ha_time_max(now, c->now);
-	*h = *own(c);
-	h->sequence = ++c->sequence;
-	h->stamp = now;
-	forget_sends(c, now);
-	h->cluster = c->cluster;
-	h->ratio_left_us = ratio_left_us(c, now);
-	h->site_left = site_told(c, now);
-	h->on_record = site_knows(c, now);
-	h->quarantined = detect_quarantined_here(c);
-	h->left_out = epochs_since(c->left_out, h->accepted.epoch);
-	h->empty = mode_is_empty(c);
-	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		h->peer[n] = make_entry(c, n, now);
-	if (c->n_queue)
-		h->request = c->queue[0].request;
-	fill_answers(c, h);
-	fill_rows(c, &c->out);
-	return &c->out;
 }

@@ -1,59 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Intent rows: merging, versions, digests, and what goes to disk (rules N1, N2, P1 to P4). */
+/* What this node writes to its disk, and when (rules P1 to P4). */
 #include "core/internal.h"
-#include "util/hash.h"
 
 #include <string.h>
-
-static void node_row_changed(struct core *c, uint8_t node, const struct node_intent *row)
-{
-	const struct request_id *former = &c->node_intents[node].request;
-	bool new_command = former->node != row->request.node ||
-			   former->incarnation != row->request.incarnation ||
-			   former->number != row->request.number;
-
-	c->node_intents[node] = *row;
-	if (new_command && row->wanted == WANTED_ONLINE)
-		detect_release(c, node);
-}
-
-void intent_merge(struct core *c, const struct vector *v)
-{
-	bool changed = monitor_merge(c, v);
-
-	for (uint16_t i = 0; i < v->n_groups; i++) {
-		const struct group_intent *row = &v->group_intents[i];
-		unsigned int g = v->first_group + i;
-
-		if (g >= c->cfg.n_groups ||
-		    !lease_row_is_newer(c, v->head.node, &row->version, &c->intents[g].version))
-			continue;
-		c->intents[g] = *row;
-		changed = true;
-	}
-	for (uint16_t i = 0; i < v->n_nodes; i++) {
-		const struct node_intent *row = &v->node_intents[i];
-		unsigned int n = v->first_node + i;
-
-		if (n >= c->cfg.n_nodes || !lease_row_is_newer(c, v->head.node, &row->version,
-							       &c->node_intents[n].version))
-			continue;
-		node_row_changed(c, (uint8_t)n, row);
-		changed = true;
-	}
-	for (uint16_t i = 0; i < v->n_volumes; i++) {
-		const struct volume_intent *row = &v->volume_intents[i];
-		unsigned int at = v->first_volume + i;
-
-		if (at >= c->cfg.n_volumes || !lease_row_is_newer(c, v->head.node, &row->version,
-								  &c->volume_intents[at].version))
-			continue;
-		c->volume_intents[at] = *row;
-		changed = true;
-	}
-	if (changed)
-		intent_changed(c);
-}
 
 /* How far ahead the reserve should be (rule P2). */
 static uint64_t reserve_goal(const struct core *c)
