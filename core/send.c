@@ -4,8 +4,6 @@
 #include "core/internal.h"
 #include "util/hash.h"
 
-#include <string.h>
-
 #define LOOKS_A_BEAT 5 /* at what waits, while nothing happens */
 #define ASKS_A_BEAT  4 /* while one is missing */
 #define ASK_GAP_MIN  (5 * USEC_PER_MSEC)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The vector, which is all that the cores of two nodes say to each other. Each heartbeat carries
- * one: a head about the sender, with its request or its answers (request.c), and rows. A row says
- * what the coordinator wants of an object (intent), or how that object is on the sender (actual).
- * Nothing is acknowledged or repeated: the next vector says it all again.
+ * The vector: what the cores of two nodes tell each other in a heartbeat. It has a head about the
+ * sender, with its request or its answers (request.c), and rows. A row says what the coordinator
+ * wants of an object (intent), or how that object is on the sender (actual). A vector is a state,
+ * not a message: the next one takes its place.
  *
  * core_vector() makes this node's vector, when send.c has asked for a heartbeat. vector_heard(), at
  * the end, takes in that of a peer, as far as it counts (rules D1, D2, D4).
