@@ -11,62 +11,48 @@
  * request_step(), at the end, does 3 and 4.
  */
 #include "core/internal.h"
+#include "include/request.h"
 #include "util/hash.h"
 
 /* ---- kinds of requests ---- */
 
-enum about {
-	ABOUT_NOTHING,
-	ABOUT_GROUP,
-	ABOUT_RESOURCE,
-	ABOUT_MONITOR,
-	ABOUT_NODE,
-	ABOUT_CLUSTER, /* all nodes */
-	ABOUT_MODE,
-	ABOUT_RATIO,
-	ABOUT_CONFIG,
-	ABOUT_VOLUME,
-	ABOUT_SITE
-};
-
 static const struct {
-	enum about about;
 	bool moves; /* something may start, stop or move: not in maintenance mode (O1) */
 	/* As coordinator. ANSWER_NONE: its row is written, and the answer waits for the disks. */
 	uint8_t (*carry_out)(struct core *c, const struct request *r);
 } kinds[REQUEST_KIND_COUNT_] = {
-	[REQUEST_GROUP_START] = {ABOUT_GROUP, true, command_group_start},
-	[REQUEST_GROUP_STOP] = {ABOUT_GROUP, true, command_group_stop},
-	[REQUEST_GROUP_MOVE] = {ABOUT_GROUP, true, command_group_move},
-	[REQUEST_RESOURCE_START] = {ABOUT_RESOURCE, true, command_resource_start},
-	[REQUEST_RESOURCE_STOP] = {ABOUT_RESOURCE, true, command_resource_stop},
-	[REQUEST_MONITOR_SUSPEND] = {ABOUT_MONITOR, false, monitor_request},
-	[REQUEST_MONITOR_RESUME] = {ABOUT_MONITOR, false, monitor_request},
-	[REQUEST_MONITOR_FAIL] = {ABOUT_MONITOR, false, monitor_request},
-	[REQUEST_MONITOR_UNFAIL] = {ABOUT_MONITOR, false, monitor_request},
-	[REQUEST_NODE_START] = {ABOUT_NODE, false, operate_node_come},
-	[REQUEST_NODE_STOP] = {ABOUT_NODE, true, operate_node_leave},
-	[REQUEST_NODE_SHUTDOWN] = {ABOUT_NODE, true, operate_node_leave},
-	[REQUEST_NODE_REBOOT] = {ABOUT_NODE, true, operate_node_leave},
-	[REQUEST_FENCE_CONFIRM] = {ABOUT_NODE, false, NULL}, /* a word of here, for nobody else */
-	[REQUEST_CLUSTER_START] = {ABOUT_CLUSTER, false, operate_cluster_come},
-	[REQUEST_CLUSTER_STOP] = {ABOUT_CLUSTER, true, operate_cluster_leave},
-	[REQUEST_CLUSTER_SHUTDOWN] = {ABOUT_CLUSTER, true, operate_cluster_leave},
-	[REQUEST_CLUSTER_REBOOT] = {ABOUT_CLUSTER, true, operate_cluster_leave},
-	[REQUEST_CLUSTER_SUSPEND] = {ABOUT_MODE, false, operate_set_mode},
-	[REQUEST_CLUSTER_RESUME] = {ABOUT_MODE, false, operate_set_mode},
-	[REQUEST_RATIO_SET] = {ABOUT_RATIO, false, operate_set_ratio},
-	[REQUEST_RATIO_RESET] = {ABOUT_RATIO, false, operate_reset_ratio},
-	[REQUEST_CONFIG] = {ABOUT_CONFIG, false, operate_set_config},
-	[REQUEST_VOLUME_PROMOTE] = {ABOUT_VOLUME, true, copies_promote},
-	[REQUEST_SITE_PROMOTE] = {ABOUT_SITE, true, site_promote},
-	[REQUEST_SITE_DEMOTE] = {ABOUT_SITE, true, site_demote},
-	[REQUEST_GROUP_PAUSE] = {ABOUT_GROUP, true, command_group_pause},
+	[REQUEST_GROUP_START] = {true, command_group_start},
+	[REQUEST_GROUP_STOP] = {true, command_group_stop},
+	[REQUEST_GROUP_MOVE] = {true, command_group_move},
+	[REQUEST_RESOURCE_START] = {true, command_resource_start},
+	[REQUEST_RESOURCE_STOP] = {true, command_resource_stop},
+	[REQUEST_MONITOR_SUSPEND] = {false, monitor_request},
+	[REQUEST_MONITOR_RESUME] = {false, monitor_request},
+	[REQUEST_MONITOR_FAIL] = {false, monitor_request},
+	[REQUEST_MONITOR_UNFAIL] = {false, monitor_request},
+	[REQUEST_NODE_START] = {false, operate_node_come},
+	[REQUEST_NODE_STOP] = {true, operate_node_leave},
+	[REQUEST_NODE_SHUTDOWN] = {true, operate_node_leave},
+	[REQUEST_NODE_REBOOT] = {true, operate_node_leave},
+	[REQUEST_FENCE_CONFIRM] = {false, NULL}, /* a word of here, for nobody else */
+	[REQUEST_CLUSTER_START] = {false, operate_cluster_come},
+	[REQUEST_CLUSTER_STOP] = {true, operate_cluster_leave},
+	[REQUEST_CLUSTER_SHUTDOWN] = {true, operate_cluster_leave},
+	[REQUEST_CLUSTER_REBOOT] = {true, operate_cluster_leave},
+	[REQUEST_CLUSTER_SUSPEND] = {false, operate_set_mode},
+	[REQUEST_CLUSTER_RESUME] = {false, operate_set_mode},
+	[REQUEST_RATIO_SET] = {false, operate_set_ratio},
+	[REQUEST_RATIO_RESET] = {false, operate_reset_ratio},
+	[REQUEST_CONFIG] = {false, operate_set_config},
+	[REQUEST_VOLUME_PROMOTE] = {true, copies_promote},
+	[REQUEST_SITE_PROMOTE] = {true, site_promote},
+	[REQUEST_SITE_DEMOTE] = {true, site_demote},
+	[REQUEST_GROUP_PAUSE] = {true, command_group_pause},
 };
 
 static enum about about(const struct request *r)
 {
-	return r->kind < REQUEST_KIND_COUNT_ ? kinds[r->kind].about : ABOUT_NOTHING;
+	return request_about(r->kind);
 }
 
 /* The node that a command is about, for its events. */
@@ -109,6 +95,7 @@ static bool request_valid(const struct core *c, const struct request *r)
 	case ABOUT_CONFIG:
 		return true;
 	case ABOUT_NOTHING:
+	case ABOUT_COUNT_:
 		break;
 	}
 	return false;
@@ -155,6 +142,7 @@ uint64_t core_newest(const struct core *c, const struct request *r)
 	case ABOUT_CONFIG:
 	case ABOUT_VOLUME:
 	case ABOUT_NOTHING:
+	case ABOUT_COUNT_:
 		break;
 	}
 	return 0;

@@ -18,34 +18,38 @@ static const char *name_object(const struct config *config, const struct command
 	const struct event_names names = names_of(config);
 	const char *kind = "the cluster", *which = "";
 
-	switch (command_object(c)) {
-	case COMMAND_GROUP:
+	switch (command_about(c)) {
+	case ABOUT_GROUP:
 		kind = "group ";
 		which = config->groups[c->group].name;
 		break;
-	case COMMAND_RESOURCE:
+	case ABOUT_RESOURCE:
 		kind = "resource ";
 		which = config->resources[c->object].name;
 		break;
-	case COMMAND_MONITOR:
+	case ABOUT_MONITOR:
 		kind = "monitor ";
 		which = config->monitors[c->object].name;
 		break;
-	case COMMAND_VOLUME:
+	case ABOUT_VOLUME:
 		kind = c->object < config->n_volumes ? "volume " : "database ";
 		which = event_name(&names, NAMED_VOLUME, c->object);
 		break;
-	case COMMAND_SERVER:
+	case ABOUT_NODE:
 		kind = "node ";
 		which = config->nodes[c->target].name;
 		break;
-	case COMMAND_SITE:
+	case ABOUT_SITE:
 		kind = "this site";
 		break;
-	case COMMAND_RATIO:
+	case ABOUT_RATIO:
 		kind = "the timeout ratio";
 		break;
-	case COMMAND_CLUSTER:
+	case ABOUT_CLUSTER:
+	case ABOUT_MODE:
+	case ABOUT_CONFIG:
+	case ABOUT_NOTHING:
+	case ABOUT_COUNT_:
 	default:
 		break;
 	}
@@ -99,13 +103,13 @@ static const char *rival(const struct question *q, const struct command *c)
 	if (command_concerns_group(c)) {
 		core_group_info(q->core, c->group, q->now, &group);
 		id = group.intent.request;
-	} else if (command_object(c) == COMMAND_MONITOR) {
+	} else if (command_about(c) == ABOUT_MONITOR) {
 		core_monitor_info(q->core, c->object, &monitor);
 		id = monitor.intent.request;
-	} else if (command_object(c) == COMMAND_VOLUME) {
+	} else if (command_about(c) == ABOUT_VOLUME) {
 		core_volume_info(q->core, (uint8_t)c->object, &volume);
 		id = volume.intent.request;
-	} else if (command_object(c) == COMMAND_SERVER) {
+	} else if (command_about(c) == ABOUT_NODE) {
 		core_peer_info(q->core, c->target, q->now, &peer);
 		id = peer.order;
 	} else {
@@ -169,8 +173,8 @@ static _Noreturn void refuse_elsewhere(const struct question *q, const struct co
 	current = names_node(config, info.current == c->target ? NODE_NONE : info.current);
 	refuse(answer_code_to_string(ANSWER_ELSEWHERE),
 	       "%s%sgroup %s runs on %s%s, not on %s%s%s%s%s",
-	       command_object(c) == COMMAND_GROUP ? "" : name,
-	       command_object(c) == COMMAND_GROUP ? "" : ": ", group, current ? "node " : "",
+	       command_about(c) == ABOUT_GROUP ? "" : name,
+	       command_about(c) == ABOUT_GROUP ? "" : ": ", group, current ? "node " : "",
 	       current ? current : "another node", target,
 	       moves ? ". To move it: holdfast group move " : "", moves ? group : "",
 	       moves ? " " : "", moves ? target : "");
@@ -302,11 +306,11 @@ static _Noreturn void refuse_command(const struct question *q, const struct comm
 	const char *after_node = text ? refusals[code].after_node : NULL;
 	const char *node = names_node(q->config, c->target) ?: "(none named)", *why = NULL;
 
-	if (command_object(c) == COMMAND_SITE)
+	if (command_about(c) == ABOUT_SITE)
 		check_site(q, c);
-	if (command_object(c) == COMMAND_VOLUME)
+	if (command_about(c) == ABOUT_VOLUME)
 		check_volume(q, c, name);
-	if (command_object(c) == COMMAND_SERVER)
+	if (command_about(c) == ABOUT_NODE)
 		check_node(c, name);
 	if (code == ANSWER_OBSTACLE && command_concerns_group(c)) {
 		check_in_use(q, c->group);

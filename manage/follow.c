@@ -469,9 +469,9 @@ static enum outcome look_at_cluster(const struct question *q, struct followed *c
 	enum outcome outcome;
 
 	core_cluster_info(q->core, q->now, &info);
-	if (command_object((const struct command *)c) == COMMAND_RATIO)
+	if (request_about(c->kind) == ABOUT_RATIO)
 		outcome = look_at_ratio(c, &info, text);
-	else if (c->kind == REQUEST_CLUSTER_SUSPEND || c->kind == REQUEST_CLUSTER_RESUME)
+	else if (request_about(c->kind) == ABOUT_MODE)
 		outcome = look_at_mode(c, &info, text);
 	else
 		return look_at_servers(q, c, text);
@@ -587,20 +587,24 @@ static enum outcome look_at_site(const struct question *q, struct followed *c, c
 
 enum outcome command_look(const struct question *q, struct followed *c, char text[COMMAND_TEXT])
 {
-	switch (command_object((const struct command *)c)) {
-	case COMMAND_MONITOR:
+	switch (request_about(c->kind)) {
+	case ABOUT_MONITOR:
 		return look_at_monitor(q, c, text);
-	case COMMAND_VOLUME:
+	case ABOUT_VOLUME:
 		return look_at_volume(q, c, text);
-	case COMMAND_SITE:
+	case ABOUT_SITE:
 		return look_at_site(q, c, text);
-	case COMMAND_SERVER:
+	case ABOUT_NODE:
 		return look_at_server(q, c, text);
-	case COMMAND_CLUSTER:
-	case COMMAND_RATIO:
+	case ABOUT_CLUSTER:
+	case ABOUT_MODE:
+	case ABOUT_CONFIG:
+	case ABOUT_RATIO:
 		return look_at_cluster(q, c, text);
-	case COMMAND_GROUP:
-	case COMMAND_RESOURCE:
+	case ABOUT_GROUP:
+	case ABOUT_RESOURCE:
+	case ABOUT_NOTHING:
+	case ABOUT_COUNT_:
 	default:
 		return look_at_group(q, c, text);
 	}

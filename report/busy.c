@@ -127,15 +127,15 @@ static bool is_node_busy(const struct config *config, const struct core *core, u
 bool command_is_under_way(const struct config *config, const struct core *core,
 			  const struct command *command, ha_time now)
 {
-	enum command_object object = command_object(command);
+	enum about object = command_about(command);
 
 	if (command_concerns_group(command))
-		return may_act(core, now) && (is_group_busy(config, core, command->group, now) ||
-					      (object == COMMAND_RESOURCE &&
-					       is_resource_busy(config, core, command, now)));
+		return may_act(core, now) &&
+		       (is_group_busy(config, core, command->group, now) ||
+			(object == ABOUT_RESOURCE && is_resource_busy(config, core, command, now)));
 	for (uint8_t n = 0; n < config->n_nodes; n++)
-		if ((object == COMMAND_CLUSTER ||
-		     (object == COMMAND_SERVER && n == command->target)) &&
+		if ((command_concerns_cluster(command) ||
+		     (object == ABOUT_NODE && n == command->target)) &&
 		    is_node_busy(config, core, n, now))
 			return true;
 	return false;

@@ -1,75 +1,18 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Commands for the core: from a client's parameters to the core's answer. None of this needs the
- * manager. It is asked afterwards, to say why not, or how far it is (manage/command.c). */
+/*
+ * Commands for the core, from a client's call to the core's answer. api.c calls ctl_command():
+ *  1. The method becomes a kind of request, and names become indexes: kind_of(), find_object().
+ *  2. The request is posted to the core (core/request.c), and the call is kept: command_enter().
+ *  3. The core answers in a later step: commands_answered().
+ * None of this needs the manager. It is asked afterwards, to tell the client why the command was
+ * refused, or how far it is (manage/command.c).
+ */
 #include "agent/api/internal.h"
 
 #include "util/clock.h"
 #include "util/parse.h"
 
 #include <string.h>
-
-/* ---- answers ---- */
-
-void command_tell(struct api *api, struct ctl_call *call, const struct command *command)
-{
-	const struct asking asking = {.method = "command", .lane = LANE_ORDER, .command = *command};
-
-	manager_ask(api->manager, call, &asking, NULL);
-}
-
-/* It may end this agent, or change its configuration: who does not wait for its end is answered at
- * once (rules O2, C2). */
-static bool is_answered_at_once(const struct api *api, const struct command *c)
-{
-	if (c->wait || c->code != ANSWER_ACCEPTED)
-		return false;
-	if (command_object(c) == COMMAND_SERVER)
-		return c->kind != REQUEST_NODE_START && c->target == api->host->self;
-	return command_object(c) == COMMAND_CLUSTER && c->kind != REQUEST_CLUSTER_SUSPEND &&
-	       c->kind != REQUEST_CLUSTER_RESUME;
-}
-
-void commands_answered(struct api *api, uint64_t token, uint8_t code, const struct request_id *id)
-{
-	for (struct entered *e = api->entered; e < api->entered + COMMANDS_MAX; e++) {
-		struct ctl_call *call = e->call;
-		struct command command = e->command;
-
-		if (e->token != token || token == 0)
-			continue;
-		*e = (struct entered){0};
-		command.code = code;
-		command.id = *id;
-		if (!call || active_pass_on(api, call, &command))
-			return;
-		if (is_answered_at_once(api, &command))
-			command_reply_alone(call, &command);
-		else
-			command_tell(api, call, &command);
-	}
-}
-
-void commands_gone(struct api *api, const struct ctl_call *call)
-{
-	for (size_t i = 0; i < COMMANDS_MAX; i++)
-		if (api->entered[i].call == call)
-			api->entered[i].call = NULL;
-}
-
-void ctl_config_changed(struct api *api)
-{
-	board_config_changed(api);
-	for (struct entered *e = api->entered; e < api->entered + COMMANDS_MAX; e++) {
-		if (!e->call || !command_is_numbered(&e->command))
-			continue;
-		ctl_refuse(e->call, answer_code_to_string(ANSWER_TIMEOUT),
-			   "not confirmed before the configuration changed. The command may still "
-			   "take effect. Check: holdfast status");
-		*e = (struct entered){0};
-	}
-}
-
-/* ---- entry ---- */
 
 static void refuse(struct api *api, struct ctl_call *call, struct command command,
 		   enum answer_code code)
@@ -78,28 +21,149 @@ static void refuse(struct api *api, struct ctl_call *call, struct command comman
 	command_tell(api, call, &command);
 }
 
+/* ---- 1. what a command is about ---- */
+
+/* The kind of request that a method of ctl_command() gives. */
+static uint8_t kind_of(const char *method)
+{
+	static const char *const methods[REQUEST_KIND_COUNT_] = {
+		[REQUEST_GROUP_START] = "GroupStart",
+		[REQUEST_GROUP_STOP] = "GroupStop",
+		[REQUEST_GROUP_MOVE] = "GroupMove",
+		[REQUEST_RESOURCE_START] = "ResourceStart",
+		[REQUEST_RESOURCE_STOP] = "ResourceStop",
+		[REQUEST_MONITOR_SUSPEND] = "MonitorSuspend",
+		[REQUEST_MONITOR_RESUME] = "MonitorResume",
+		[REQUEST_MONITOR_FAIL] = "MonitorFail",
+		[REQUEST_MONITOR_UNFAIL] = "MonitorUnfail",
+		[REQUEST_NODE_START] = "ServerStart",
+		[REQUEST_NODE_STOP] = "ServerStop",
+		[REQUEST_NODE_SHUTDOWN] = "ServerShutdown",
+		[REQUEST_NODE_REBOOT] = "ServerReboot",
+		[REQUEST_FENCE_CONFIRM] = "FenceConfirm",
+		[REQUEST_CLUSTER_START] = "ClusterStart",
+		[REQUEST_CLUSTER_STOP] = "ClusterStop",
+		[REQUEST_CLUSTER_SHUTDOWN] = "ClusterShutdown",
+		[REQUEST_CLUSTER_REBOOT] = "ClusterReboot",
+		[REQUEST_CLUSTER_SUSPEND] = "ClusterSuspend",
+		[REQUEST_CLUSTER_RESUME] = "ClusterResume",
+		[REQUEST_VOLUME_PROMOTE] = "VolumePromote",
+		[REQUEST_GROUP_PAUSE] = "GroupPause",
+		[REQUEST_RATIO_RESET] = "RatioReset",
+	};
+	const char *name = strrchr(method, '.');
+
+	for (uint8_t i = 0; name && i < REQUEST_KIND_COUNT_; i++)
+		if (methods[i] && strcmp(methods[i], name + 1) == 0)
+			return i;
+	return REQUEST_NONE;
+}
+
+/* The index of a volume or database among the core's volumes; -1: the call has been answered. */
+static int get_volume(const struct config *config, struct ctl_call *call, const json_t *parameters)
+{
+	const char *name = json_string_value(json_object_get(parameters, "volume"));
+	int i = name ? config_find_volume(config, name) : -1;
+
+	for (uint8_t k = 0; name && k < config->n_databases; k++)
+		if (strcmp(config->resources[config->databases[k].resource].name, name) == 0)
+			return config_database_volume(config, &config->databases[k]);
+	return i >= 0 ? i : ctl_get_object(config, call, parameters, "volume");
+}
+
+/* Old data are used only by who accepts the loss. False: the call has been answered. */
+static bool find_copy(struct api *api, struct ctl_call *call, const json_t *parameters,
+		      struct command *command)
+{
+	const struct config *config = api->host->config;
+	int i = get_volume(config, call, parameters);
+	int node = i < 0 ? -1 : ctl_get_object(config, call, parameters, "server");
+	struct core_volume_info info;
+	bool consent;
+
+	if (node < 0 || !ctl_get_flag(call, parameters, "accept_data_loss", &consent))
+		return false;
+	command->object = (uint16_t)i;
+	command->target = (uint8_t)node;
+	command->group = volume_group(config, (uint8_t)i);
+	command->value = clock_wall_us() / USEC_PER_SEC;
+	core_volume_info(api->host->core, (uint8_t)i, &info);
+	if (consent || node_mask_has(info.complete, command->target))
+		return true;
+	refuse(api, call, *command, ANSWER_OLD_COPY);
+	return false;
+}
+
+/* False: the call has been answered. */
+static bool find_object(struct api *api, struct ctl_call *call, const json_t *parameters,
+			struct command *command)
+{
+	static const char *const names[ABOUT_COUNT_] = {[ABOUT_GROUP] = "group",
+							[ABOUT_RESOURCE] = "resource",
+							[ABOUT_MONITOR] = "monitor",
+							[ABOUT_NODE] = "server"};
+	const struct host *host = api->host;
+	enum about object = command_about(command);
+	int i;
+
+	if (object == ABOUT_VOLUME)
+		return find_copy(api, call, parameters, command);
+	if (!names[object])
+		return true;
+	i = ctl_get_object(host->config, call, parameters, names[object]);
+	if (i < 0)
+		return false;
+	if (object == ABOUT_NODE)
+		command->target = (uint8_t)i;
+	else if (object == ABOUT_GROUP)
+		command->group = (uint16_t)i;
+	else
+		command->object = (uint16_t)i;
+	if (object == ABOUT_RESOURCE)
+		command->group = host->config->resources[i].group;
+	return object == ABOUT_NODE || command->kind == REQUEST_RESOURCE_STOP ||
+	       ctl_get_place(host->config, call, parameters, &command->target);
+}
+
+/* A group is stopped wherever it is; if the command names a server, only if it runs there. False:
+ * refused, and the call has been answered. */
+static bool runs_there(struct api *api, struct ctl_call *call, struct command *command, ha_time now)
+{
+	const struct host *host = api->host;
+	const char *target = names_node(host->config, command->target), *current;
+	struct core_group_info info;
+	struct core_self_info self;
+
+	if (!target)
+		return true;
+	core_self_info(host->core, now, &self);
+	core_group_info(host->core, command->group, now, &info);
+	current = names_node(host->config, info.current);
+	if (!self.quorate)
+		ctl_refuse(call, answer_code_to_string(ANSWER_NO_QUORUM),
+			   "this node has no quorum, so it does not know what runs on %s", target);
+	else if (current && strcmp(current, target) != 0)
+		refuse(api, call, *command, ANSWER_ELSEWHERE);
+	else
+		command->target = NODE_NONE;
+	return command->target == NODE_NONE;
+}
+
+/* ---- 2. it is posted to the core ---- */
+
 static bool same_object(const struct command *a, const struct command *b)
 {
-	enum command_object kind = command_object(a);
+	enum about about = command_about(a);
 
-	if (kind != command_object(b))
-		return false;
-	switch (kind) {
-	case COMMAND_GROUP:
+	if (about != command_about(b))
+		return command_concerns_cluster(a) && command_concerns_cluster(b);
+	if (about == ABOUT_GROUP)
 		return a->group == b->group;
-	case COMMAND_RESOURCE:
-	case COMMAND_MONITOR:
+	if (about == ABOUT_RESOURCE || about == ABOUT_MONITOR)
 		return a->object == b->object && a->target == b->target;
-	case COMMAND_VOLUME:
+	if (about == ABOUT_VOLUME)
 		return a->object == b->object;
-	case COMMAND_SERVER:
-		return a->target == b->target;
-	case COMMAND_CLUSTER:
-	case COMMAND_RATIO:
-	case COMMAND_SITE:
-	default:
-		return true;
-	}
+	return about != ABOUT_NODE || a->target == b->target;
 }
 
 /* Where the command's group runs; for a stop, if no node is known to run it: where it still may. */
@@ -153,99 +217,7 @@ void command_enter(struct api *api, struct ctl_call *call, struct command comman
 	api->host->turn(api->host);
 }
 
-/* ---- what a command is about ---- */
-
-/* The index of a volume or database among the core's volumes; -1: the call has been answered. */
-static int get_volume(const struct config *config, struct ctl_call *call, const json_t *parameters)
-{
-	const char *name = json_string_value(json_object_get(parameters, "volume"));
-	int i = name ? config_find_volume(config, name) : -1;
-
-	for (uint8_t k = 0; name && k < config->n_databases; k++)
-		if (strcmp(config->resources[config->databases[k].resource].name, name) == 0)
-			return config_database_volume(config, &config->databases[k]);
-	return i >= 0 ? i : ctl_get_object(config, call, parameters, "volume");
-}
-
-/* Old data are used only by who accepts the loss. False: the call has been answered. */
-static bool find_copy(struct api *api, struct ctl_call *call, const json_t *parameters,
-		      struct command *command)
-{
-	const struct config *config = api->host->config;
-	int i = get_volume(config, call, parameters);
-	int node = i < 0 ? -1 : ctl_get_object(config, call, parameters, "server");
-	struct core_volume_info info;
-	bool consent;
-
-	if (node < 0 || !ctl_get_flag(call, parameters, "accept_data_loss", &consent))
-		return false;
-	command->object = (uint16_t)i;
-	command->target = (uint8_t)node;
-	command->group = volume_group(config, (uint8_t)i);
-	command->value = clock_wall_us() / USEC_PER_SEC;
-	core_volume_info(api->host->core, (uint8_t)i, &info);
-	if (consent || node_mask_has(info.complete, command->target))
-		return true;
-	refuse(api, call, *command, ANSWER_OLD_COPY);
-	return false;
-}
-
-/* False: the call has been answered. */
-static bool find_object(struct api *api, struct ctl_call *call, const json_t *parameters,
-			struct command *command)
-{
-	static const char *const names[] = {[COMMAND_GROUP] = "group",
-					    [COMMAND_RESOURCE] = "resource",
-					    [COMMAND_MONITOR] = "monitor",
-					    [COMMAND_SERVER] = "server"};
-	const struct host *host = api->host;
-	enum command_object object = command_object(command);
-	int i;
-
-	if (object == COMMAND_VOLUME)
-		return find_copy(api, call, parameters, command);
-	if (object > COMMAND_SERVER || !names[object])
-		return true;
-	i = ctl_get_object(host->config, call, parameters, names[object]);
-	if (i < 0)
-		return false;
-	if (object == COMMAND_SERVER)
-		command->target = (uint8_t)i;
-	else if (object == COMMAND_GROUP)
-		command->group = (uint16_t)i;
-	else
-		command->object = (uint16_t)i;
-	if (object == COMMAND_RESOURCE)
-		command->group = host->config->resources[i].group;
-	return object == COMMAND_SERVER || command->kind == REQUEST_RESOURCE_STOP ||
-	       ctl_get_place(host->config, call, parameters, &command->target);
-}
-
-/* A group is stopped wherever it is; if the command names a server, only if it runs there. False:
- * refused, and the call has been answered. */
-static bool runs_there(struct api *api, struct ctl_call *call, struct command *command, ha_time now)
-{
-	const struct host *host = api->host;
-	const char *target = names_node(host->config, command->target), *current;
-	struct core_group_info info;
-	struct core_self_info self;
-
-	if (!target)
-		return true;
-	core_self_info(host->core, now, &self);
-	core_group_info(host->core, command->group, now, &info);
-	current = names_node(host->config, info.current);
-	if (!self.quorate)
-		ctl_refuse(call, answer_code_to_string(ANSWER_NO_QUORUM),
-			   "this node has no quorum, so it does not know what runs on %s", target);
-	else if (current && strcmp(current, target) != 0)
-		refuse(api, call, *command, ANSWER_ELSEWHERE);
-	else
-		command->target = NODE_NONE;
-	return command->target == NODE_NONE;
-}
-
-/* ---- the methods ---- */
+/* ---- the methods, which do 1 and 2 ---- */
 
 static manager_checked_fn on_idle;
 
@@ -253,13 +225,13 @@ static manager_checked_fn on_idle;
 static void take_command(struct api *api, struct ctl_call *call, json_t *parameters,
 			 const struct word *checked)
 {
-	struct command command = {.kind = command_kind(ctl_call_method(call)), .target = NODE_NONE};
+	struct command command = {.kind = kind_of(ctl_call_method(call)), .target = NODE_NONE};
 	bool idle, force, trial, permit;
 
 	if (!ctl_get_flag(call, parameters, "wait", &command.wait) ||
 	    !find_object(api, call, parameters, &command))
 		return;
-	if (command_object(&command) == COMMAND_VOLUME) { /* which has none of the other flags */
+	if (command_about(&command) == ABOUT_VOLUME) { /* which has none of the other flags */
 		command_enter(api, call, command);
 		return;
 	}
@@ -323,4 +295,64 @@ void ctl_ratio_set(struct ctl_call *call, json_t *parameters, void *userdata)
 	if (ratio == 1)
 		command.kind = REQUEST_RATIO_RESET;
 	command_enter(userdata, call, command);
+}
+
+/* ---- 3. the core answers ---- */
+
+void command_tell(struct api *api, struct ctl_call *call, const struct command *command)
+{
+	const struct asking asking = {.method = "command", .lane = LANE_ORDER, .command = *command};
+
+	manager_ask(api->manager, call, &asking, NULL);
+}
+
+/* It may end this agent, or change its configuration: who does not wait for its end is answered at
+ * once (rules O2, C2). */
+static bool is_answered_at_once(const struct api *api, const struct command *c)
+{
+	if (c->wait || c->code != ANSWER_ACCEPTED)
+		return false;
+	if (command_about(c) == ABOUT_NODE)
+		return c->kind != REQUEST_NODE_START && c->target == api->host->self;
+	return command_about(c) == ABOUT_CLUSTER || command_about(c) == ABOUT_CONFIG;
+}
+
+void commands_answered(struct api *api, uint64_t token, uint8_t code, const struct request_id *id)
+{
+	for (struct entered *e = api->entered; e < api->entered + COMMANDS_MAX; e++) {
+		struct ctl_call *call = e->call;
+		struct command command = e->command;
+
+		if (e->token != token || token == 0)
+			continue;
+		*e = (struct entered){0};
+		command.code = code;
+		command.id = *id;
+		if (!call || active_pass_on(api, call, &command))
+			return;
+		if (is_answered_at_once(api, &command))
+			command_reply_alone(call, &command);
+		else
+			command_tell(api, call, &command);
+	}
+}
+
+void commands_gone(struct api *api, const struct ctl_call *call)
+{
+	for (size_t i = 0; i < COMMANDS_MAX; i++)
+		if (api->entered[i].call == call)
+			api->entered[i].call = NULL;
+}
+
+void ctl_config_changed(struct api *api)
+{
+	board_config_changed(api);
+	for (struct entered *e = api->entered; e < api->entered + COMMANDS_MAX; e++) {
+		if (!e->call || !command_is_numbered(&e->command))
+			continue;
+		ctl_refuse(e->call, answer_code_to_string(ANSWER_TIMEOUT),
+			   "not confirmed before the configuration changed. The command may still "
+			   "take effect. Check: holdfast status");
+		*e = (struct entered){0};
+	}
 }
