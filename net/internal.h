@@ -22,7 +22,7 @@
  *        |                                                      ^               ^
  *        +---start, proven--------------------------------------+    ENDING ----+
  *
- * Held, it is where it belongs, or away with its cause (place.c).
+ * Held, it is where it belongs, or away with its cause.
  */
 enum fip_state {
 	FIP_IDLE,
@@ -158,23 +158,7 @@ _must_check_ int monitor_resync(struct net *net);
 _must_check_ int monitor_addresses(struct net *net, struct net_table *table);
 _must_check_ int monitor_filters(struct net *net);
 
-/*
- * place.c: fills address.link, address.prefix and name. On failure *ret_text and -ENODEV,
- * -ENETDOWN: there is no place for it now; -EINVAL: there cannot be one.
- */
-_must_check_ int choose_link(const struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE]);
-/* This floating IP on that link (or NULL) is somebody else's, and does no harm: the link is quiet
- * (net_link_is_quiet()), and ours would not go there. */
-bool choose_ignores(const struct net *net, const struct net_fip_config *config,
-		    const struct net_link *link);
-
-/* 1: its place is there; 0: it is away, and `why`; -errno: it can never be there. */
-_must_check_ int place_find(struct net *net, struct fip *f);
-/* Adds up to NETLINK_TOGETHER floating IPs. ret[i]: -errno and `why`: it is refused. */
-void place_begin(struct net *net, struct fip *const *fips, size_t n, int *ret, ha_time now);
-/* Puts a floating IP where it belongs now, if it can be. True: it is there. */
-_must_check_ bool place_keep(struct net *net, struct fip *f, ha_time now);
-/* Puts floating IPs behind the node's own addresses. */
+/* source.c: puts floating IPs behind the node's own addresses. */
 void source_look(struct net *net, ha_time now);
 
 /* announce.c */
@@ -191,12 +175,6 @@ void probe_restart(struct fip *f, ha_time now);
 void probe_step(struct net *net, struct fip *f, ha_time now);
 /* Clients are to be answered at once: after link_back. */
 void neighbours_ask_anew(struct net *net);
-
-/* remove.c */
-/* Removes this address and no other. `current`: the table has seen all messages of the kernel. */
-int remove_row(struct net *net, const struct net_address *row, bool current);
-/* Takes one address off one link, whatever its prefix, and verifies it. 0, -errno. */
-_must_check_ int remove_address(struct net *net, int link, const struct net_ip *ip);
 
 /* rival.c: other hosts that have what is held here: clients may go there. True: it is news. */
 bool rival_heard(struct fip *f, const struct packet_claim *claim, ha_time now);
@@ -230,10 +208,24 @@ void routes_step(struct net *net, struct fip *f, ha_time now);
 _must_check_ int routes_clean(struct net *net);
 
 /* fip.c */
-void fip_begin(struct net *net, struct fip *f, bool proven, ha_time now);
-void fip_add_some(struct net *net, ha_time now);
-/* The floating IP is stopped before it was added. */
-void fip_forget_adding(struct net *net, const struct fip *f);
+/*
+ * Fills address.link, address.prefix and name. On failure *ret_text and -ENODEV,
+ * -ENETDOWN: there is no place for it now; -EINVAL: there cannot be one.
+ */
+_must_check_ int choose_link(const struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE]);
+/* This floating IP on that link (or NULL) is somebody else's, and does no harm: the link is quiet
+ * (net_link_is_quiet()), and ours would not go there. */
+bool choose_ignores(const struct net *net, const struct net_fip_config *config,
+		    const struct net_link *link);
+uint8_t choose_prefix(const struct net_table *t, const struct fip *f);
+/* Removes this address and no other. `current`: the table has seen all messages of the kernel. */
+int remove_row(struct net *net, const struct net_address *row, bool current);
+/* Takes one address off one link, whatever its prefix, and verifies it. 0, -errno. */
+_must_check_ int remove_address(struct net *net, int link, const struct net_ip *ip);
+/* Whether `config` makes sense; and whether it can be started as number `fip`, too. 0, -errno. */
+_must_check_ int fip_check_config(const struct net_fip_config *config, struct net_ip *ret_ip);
+_must_check_ int fip_check_start(const struct net *net, uint16_t fip,
+				 const struct net_fip_config *config, struct net_ip *ret_ip);
 void fip_step(struct net *net, struct fip *f, ha_time now);
 /* Reads claims of other hosts. Returns false if more is waiting. */
 bool fip_claims(struct net *net, struct sock *s, ha_time now);

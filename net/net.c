@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The doors of include/net.h. */
+/*
+ * All floating IPs of this node together (include/net.h): the sockets, the turn in which each
+ * address is looked after, and questions about them. The life of a single one is in fip.c.
+ */
 #include "net/internal.h"
 
 #include <errno.h>
@@ -9,10 +12,8 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#define STEPS_MAX     64 /* floating IPs looked after in one dispatch */
-#define RETRY_US      (100 * USEC_PER_MSEC)
-#define REFRESH_MAX_S 86400
-#define CHECK_MAX_MS  60000
+#define STEPS_MAX 64 /* floating IPs looked after in one dispatch */
+#define RETRY_US  (100 * USEC_PER_MSEC)
 
 static int watch(int epoll, int fd)
 {
@@ -108,13 +109,6 @@ ha_time net_deadline(const struct net *net)
 	return at;
 }
 
-bool net_add(struct net *net, ha_time now)
-{
-	if (net->n_adding > 0)
-		fip_add_some(net, now);
-	return net->n_adding > 0;
-}
-
 static bool run_due(struct net *net, ha_time now)
 {
 	int steps = 0;
@@ -153,76 +147,6 @@ void net_dispatch(struct net *net, ha_time now)
 		source_look(net, now);
 }
 
-static int check_config(const struct net_fip_config *config, struct net_ip *ret_ip)
-{
-	if (config->family != AF_INET && config->family != AF_INET6)
-		return -EAFNOSUPPORT;
-	*ret_ip = net_ip_from(config->family, &config->address);
-	if (!net_ip_is_host(ret_ip) || config->prefix > net_ip_bits(config->family) ||
-	    !memchr(config->interface, '\0', sizeof(config->interface)) ||
-	    config->check_ms > CHECK_MAX_MS || config->refresh_s > REFRESH_MAX_S)
-		return -EINVAL;
-	return 0;
-}
-
-static bool is_taken(const struct net *net, const struct net_ip *ip, uint16_t but)
-{
-	for (size_t i = 0; i < net->fips_used; i++) {
-		const struct fip *f = &net->fips[i];
-
-		if (i != but && f->state != FIP_IDLE && net_ip_equal(&f->address.ip, ip))
-			return true;
-	}
-	return false;
-}
-
-static int check_start(const struct net *net, uint16_t fip, const struct net_fip_config *config,
-		       struct net_ip *ret_ip)
-{
-	int r = check_config(config, ret_ip);
-
-	if (r < 0)
-		return r;
-	if (is_taken(net, ret_ip, fip))
-		return -EADDRINUSE;
-	return net_has_room(net) ? 0 : -EBUSY;
-}
-
-int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *config, bool proven,
-		  ha_time now)
-{
-	struct net_ip ip;
-	struct fip *f;
-	int r;
-
-	if (fip >= NET_FIPS_MAX)
-		return -EINVAL;
-	f = &net->fips[fip];
-	if (f->state == FIP_CHECKING || f->state == FIP_ADDING || f->state == FIP_HELD)
-		return -EALREADY;
-	r = check_start(net, fip, config, &ip);
-	if (r < 0)
-		return r;
-	question_end(net, f, NET_ASKED_UNCONFIRMED, "");
-	if (f->state == FIP_ENDING) {
-		r = net_fip_stop(net, fip);
-		if (r < 0)
-			return r;
-	}
-	r = routes_keep(net, f, config);
-	if (r < 0)
-		return r;
-	if (fip >= net->fips_used)
-		net->fips_used = fip + 1U;
-	*f = (struct fip){.config = *config,
-			  .address = {.ip = ip,
-				      .subnet = ip,
-				      .proto = NET_ADDRESS_PROTO,
-				      .lifetime_s = config->lifetime_s}};
-	fip_begin(net, f, proven, now);
-	return 0;
-}
-
 int net_fip_ask(struct net *net, uint16_t fip, const struct net_fip_config *config,
 		const struct net_question *question, ha_time now)
 {
@@ -235,7 +159,7 @@ int net_fip_ask(struct net *net, uint16_t fip, const struct net_fip_config *conf
 	f = &net->fips[fip];
 	if (f->ask.open || (f->state != FIP_IDLE && f->state != FIP_HELD))
 		return -EALREADY;
-	r = check_start(net, fip, config, &ip);
+	r = fip_check_start(net, fip, config, &ip);
 	if (r < 0)
 		return r;
 	if (fip >= net->fips_used)
@@ -263,7 +187,7 @@ static const struct fip *find_held(const struct net *net, const struct net_ip *i
 int net_fip_place(const struct net *net, const struct net_fip_config *config, struct net_place *ret)
 {
 	struct fip f = {.config = *config};
-	int r = check_config(config, &f.address.ip);
+	int r = fip_check_config(config, &f.address.ip);
 	const struct fip *held = r < 0 ? NULL : find_held(net, &f.address.ip, config->interface);
 
 	*ret = (struct net_place){};
@@ -347,28 +271,4 @@ void net_confirm(struct net *net, ha_time now)
 {
 	for (size_t i = 0; i < net->fips_used; i++)
 		fip_confirm(net, &net->fips[i], now);
-}
-
-int net_fip_stop(struct net *net, uint16_t fip)
-{
-	struct fip *f;
-	int r;
-
-	if (fip >= NET_FIPS_MAX)
-		return -EINVAL;
-	f = &net->fips[fip];
-	net_drop_events(net, fip);
-	question_end(net, f, NET_ASKED_UNCONFIRMED, "");
-	if (f->state == FIP_ADDING)
-		fip_forget_adding(net, f);
-	f->state = FIP_ENDING; /* no repair from here on, whatever comes of it */
-	f->dirty = false;
-	net->filters_stale = true;
-	routes_end(net, f);
-	/* 0: it is away, or never got as far as a link */
-	r = f->address.link ? remove_address(net, f->address.link, &f->address.ip) : 0;
-	if (r < 0)
-		return r;
-	*f = (struct fip){.state = FIP_IDLE};
-	return 0;
 }

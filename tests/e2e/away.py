@@ -169,7 +169,7 @@ def flushed(tag):
         since = w.now()
         for _ in range(6):
             shell(c, owner, f'ip addr flush dev eth0; {own(c, owner)}')
-            time.sleep(0.25)  # what is removed within 100 ms again is removed by the same command (net/place.c)
+            time.sleep(0.25)  # what is removed within 100 ms again is removed by the same command (net/fip.c)
         gap = stayed(c, w, since, owner)
         return f'longest silence {gap:.0f} ms'
 
