@@ -5,7 +5,7 @@
 /*
  * The daemon's own state and the calls between its files: start.c builds it, loop.c waits for
  * descriptors and the one timer, step.c feeds the core and carries out its actions, resource.c
- * drives floating IPs and programs, record.c keeps events, api/ is the door for clients.
+ * serves the drivers of resources, record.c keeps events, api/ is the door for clients.
  */
 
 #include "agent/api/api.h"
@@ -142,6 +142,8 @@ int step_init(struct agent *agent);
 void step_settle(struct agent *agent);
 /* The same with one event first, which may point to data of the caller. */
 void step_now(struct agent *agent, const struct core_event *event);
+/* Adds the floating IPs that were started since, all together. */
+void step_add_addresses(struct agent *agent);
 void step_store_answered(struct agent *agent, const struct store_answer *answer);
 
 /* swap.c: puts what the cluster has agreed on in the place of the configuration in force, if it is
@@ -152,9 +154,6 @@ void swap_find_warnings(struct agent *agent, bool log);
 
 /* resource.c */
 int resource_new(struct agent *agent);
-void resource_action(struct agent *agent, const struct core_action *action);
-/* Adds the floating IPs that were started since, all together. */
-void resource_add_addresses(struct agent *agent);
 /* Resources with a check of their own are checked from now on if they are online, else not. */
 void resource_watch(struct agent *agent);
 /* Tells the core what runs here, and what of it should not, or does not any more (rule G22). */

@@ -112,7 +112,7 @@ static void serve_heartbeats(struct agent *agent)
 static void serve_net(struct agent *agent)
 {
 	net_dispatch(agent->net, clock_boot());
-	resource_add_addresses(agent); /* those that nobody else has */
+	step_add_addresses(agent); /* those that nobody else has */
 	resources_dispatch(agent->resources);
 }
 

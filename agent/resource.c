@@ -242,30 +242,3 @@ void resource_resume(struct agent *agent)
 	resources_dispatch(agent->resources);
 	leftover_clean(agent); /* of all that is not held by now */
 }
-
-/* One step may order many programs, and to start each takes time: the lease may end meanwhile,
- * which the core can only see at its next step. */
-void resource_action(struct agent *agent, const struct core_action *action)
-{
-	const struct core_event too_late = {
-		.type = CORE_EVENT_RESOURCE_DONE,
-		.resource_done = {.operation = action->resource.operation,
-				  .result = RESOURCE_RESULT_FAILED,
-				  .text = "the node lost quorum before it was started"}};
-
-	if (action->type == CORE_ACTION_RESOURCE_START &&
-	    !ha_time_before(clock_boot(), agent->kernel.lease_until))
-		queue_add(&agent->queue, &too_late);
-	else
-		resources_action(agent->resources, action);
-}
-
-/* The lease may end while hundreds of addresses are added. Those that are left are stopped by the
- * core, or added after the step in which it hears that its lease goes on. */
-void resource_add_addresses(struct agent *agent)
-{
-	ha_time now = clock_boot();
-
-	while (ha_time_before(now, agent->kernel.lease_until) && net_add(agent->net, now))
-		now = clock_boot();
-}

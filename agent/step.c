@@ -66,6 +66,33 @@ int step_init(struct agent *agent)
 
 /* ---- actions ---- */
 
+/* One step may order many programs, and to start each takes time: the lease may end meanwhile,
+ * which the core can only see at its next step. */
+static void order_resource(struct agent *agent, const struct core_action *action)
+{
+	const struct core_event too_late = {
+		.type = CORE_EVENT_RESOURCE_DONE,
+		.resource_done = {.operation = action->resource.operation,
+				  .result = RESOURCE_RESULT_FAILED,
+				  .text = "the node lost quorum before it was started"}};
+
+	if (action->type == CORE_ACTION_RESOURCE_START &&
+	    !ha_time_before(clock_boot(), agent->kernel.lease_until))
+		queue_add(&agent->queue, &too_late);
+	else
+		resources_action(agent->resources, action);
+}
+
+/* The lease may end while hundreds of addresses are added. Those that are left are stopped by the
+ * core, or added after the step in which it hears that its lease goes on. */
+void step_add_addresses(struct agent *agent)
+{
+	ha_time now = clock_boot();
+
+	while (ha_time_before(now, agent->kernel.lease_until) && net_add(agent->net, now))
+		now = clock_boot();
+}
+
 static void persist(struct agent *agent)
 {
 	int r;
@@ -163,7 +190,7 @@ static void send_vector(struct agent *agent, const struct core_action *action, h
 {
 	const struct vector *v;
 
-	resource_add_addresses(agent); /* clients wait for them */
+	step_add_addresses(agent); /* clients wait for them */
 	if (agent->trace)
 		trace_sent(agent->trace, now);
 	resume_lock(agent->resume);
@@ -213,7 +240,7 @@ static void carry_out(struct agent *agent, const struct core_action *action, ha_
 	case CORE_ACTION_RESOURCE_START:
 	case CORE_ACTION_RESOURCE_STOP:
 	case CORE_ACTION_RESOURCE_KILL:
-		resource_action(agent, action);
+		order_resource(agent, action);
 		break;
 	case CORE_ACTION_ASK:
 		resources_ask(agent->resources, action);
@@ -314,7 +341,7 @@ static void step_at(struct agent *agent, const struct core_event *event, ha_time
 		actions = answered ? more : NULL;
 		more = done;
 	} while (actions);
-	resource_add_addresses(agent);
+	step_add_addresses(agent);
 }
 
 static void step(struct agent *agent, const struct core_event *event)
