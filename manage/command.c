@@ -1,8 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What a client is told of his command, when the core has answered it (agent/api/command.c): why it
- * was refused, or how far it is. Nothing is changed here. */
-#include "manage/follow.h"
+/*
+ * What a client is told of his command, when the core has answered it (agent/api/command.c).
+ * Nothing is changed here. answer_command(), in the last part, chooses between:
+ *  1. why it was refused, in a sentence that says what helps: refuse_command();
+ *  2. how far it is: done, failed, or still going on: command_look(). That is looked at once, or
+ *     until the end for a client who waits.
+ */
+#include "manage/command.h"
 
+#include "include/resource.h"
 #include "report/command.h"
 #include "util/parse.h"
 
@@ -57,7 +63,7 @@ static const char *name_object(const struct config *config, const struct command
 	return name;
 }
 
-/* ---- refusals ---- */
+/* ---- 1. why it was refused ---- */
 
 /* What follows the name of the object, and, if a node was named, what follows that. */
 static const struct {
@@ -330,7 +336,600 @@ static _Noreturn void refuse_command(const struct question *q, const struct comm
 	       after_node ? node : "", after_node ?: "", why ? ": " : "", why ?: "");
 }
 
-/* ---- what was accepted ---- */
+/* ---- 2. how far it is ---- */
+
+/* A failed start after which nothing goes on for so long is not being repeated. */
+#define STUCK_US (3 * USEC_PER_SEC)
+/* Who has lost quorum, or a link, for so long will not have it back soon. */
+#define APART_US (10 * USEC_PER_SEC)
+
+/* How far it is, in a sentence and as a value. */
+#define say(text, outcome, ...) ((void)snprintf(text, COMMAND_TEXT, __VA_ARGS__), (outcome))
+
+static const char *node_name(const struct question *q, uint8_t node)
+{
+	const char *name = names_node(q->config, node);
+
+	return name ? name : "no node";
+}
+
+static bool superseded(const struct followed *c, const struct request_id *newest)
+{
+	return c->code == ANSWER_ACCEPTED && newest->number != 0 &&
+	       (newest->node != c->id.node || newest->incarnation != c->id.incarnation ||
+		newest->number != c->id.number);
+}
+
+/* The condition `so` has been true for `us`, without a break. */
+static bool lasts(const struct question *q, struct followed *c, bool so, uint64_t us)
+{
+	if (!so || c->stuck_since.us == 0)
+		c->stuck_since = so ? q->now : HA_TIME_ZERO;
+	return so && ha_time_since(q->now, c->stuck_since) >= us;
+}
+
+static enum outcome replaced(const struct question *q, const struct request_id *by, char *text)
+{
+	return say(text, OUTCOME_REPLACED, "a later command, given on node %s, took its place",
+		   node_name(q, by->node));
+}
+
+/* ---- 2. how far it is: groups ---- */
+
+static bool has_stopped(const struct question *q, const struct followed *c)
+{
+	return command_has_stopped(q->config, q->core, c->object, q->now);
+}
+
+/* A later command wants something else than this one. */
+static bool is_overruled(const struct question *q, const struct followed *c,
+			 const struct group_intent *row)
+{
+	uint8_t to = row->target != NODE_NONE ? row->target : row->owner;
+	bool up = row->wanted == WANTED_ONLINE;
+
+	if (!superseded(c, &row->request))
+		return false;
+	if (c->kind == REQUEST_GROUP_STOP)
+		return up;
+	if (c->kind == REQUEST_RESOURCE_STOP)
+		return up && !has_stopped(q, c);
+	if (!up || (c->kind == REQUEST_RESOURCE_START && has_stopped(q, c)))
+		return true;
+	if (c->target == NODE_NONE)
+		return c->kind == REQUEST_GROUP_MOVE && to != NODE_NONE && to == c->from;
+	return to != NODE_NONE && to != c->target;
+}
+
+static bool busy(enum resource_state state)
+{
+	return state == RESOURCE_STARTING || state == RESOURCE_STOPPING ||
+	       state == RESOURCE_UNKNOWN;
+}
+
+/* A resource of the group whose start failed on `node` while nothing else is going on there. */
+static const char *failed_start(const struct question *q, uint16_t group, uint8_t node)
+{
+	const char *failed = NULL;
+
+	for (uint16_t i = 0; i < q->config->n_resources && node != NODE_NONE; i++) {
+		enum resource_state state;
+
+		if (q->config->resources[i].group != group)
+			continue;
+		state = core_resource_state(q->core, i, node);
+		if (busy(state))
+			return NULL;
+		if (state == RESOURCE_START_FAILED && !failed)
+			failed = q->config->resources[i].name;
+	}
+	return failed;
+}
+
+static void say_state(const struct question *q, const struct followed *c,
+		      const struct core_group_info *info, char *text)
+{
+	const char *other = info->waits_for < q->config->n_groups
+				    ? q->config->groups[info->waits_for].name
+				    : NULL;
+	bool placed = info->current != NODE_NONE;
+	int n = snprintf(text, COMMAND_TEXT, "group %s is %s%s%s", q->config->groups[c->group].name,
+			 group_state_to_string((enum group_state)info->state), placed ? " on " : "",
+			 placed ? node_name(q, info->current) : "");
+	char why[VERDICT_TEXT_SIZE];
+
+	if (info->blocked != GROUP_BLOCK_NONE)
+		(void)snprintf(text + n, COMMAND_TEXT - (size_t)n, ": %.90s",
+			       verdict_block((enum group_block)info->blocked, other, why));
+	else if (other)
+		(void)snprintf(text + n, COMMAND_TEXT - (size_t)n, ": it waits for group %s",
+			       other);
+}
+
+/* A block that will not end by itself. */
+static bool block_lasts(uint8_t block)
+{
+	return block == GROUP_BLOCK_SUSPENDED || block == GROUP_BLOCK_EXCLUDED ||
+	       block == GROUP_BLOCK_UNFIT || block == GROUP_BLOCK_MISSING ||
+	       block == GROUP_BLOCK_ANSWERED || block == GROUP_BLOCK_IN_USE;
+}
+
+/* How long `block` may hold a group while its instances start, and their agents give a score (rule
+ * G48). */
+static uint64_t patience_us(const struct config *config, uint16_t group, uint8_t block)
+{
+	uint64_t us = 0;
+
+	for (uint16_t i = 0; block == GROUP_BLOCK_MISSING && i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->group == group && r->everywhere && r->type->tend && r->start_timeout_us > us)
+			us = r->start_timeout_us;
+	}
+	return us;
+}
+
+/* The group stays as it is: a start failed and no retry or failover is left, or it is blocked. */
+static bool is_stuck(const struct question *q, struct followed *c,
+		     const struct core_group_info *info, char *text)
+{
+	const char *resource = failed_start(q, c->group, info->current);
+
+	if (group_block_needs_start((enum group_block)info->blocked)) {
+		say_state(q, c, info, text);
+		return true;
+	}
+	if (!lasts(q, c, resource || block_lasts(info->blocked),
+		   STUCK_US + patience_us(q->config, c->group, info->blocked)))
+		return false;
+	if (resource)
+		(void)snprintf(text, COMMAND_TEXT, "resource %s did not start on %s", resource,
+			       node_name(q, info->current));
+	else
+		say_state(q, c, info, text);
+	return true;
+}
+
+static enum outcome group_online(const struct question *q, const struct followed *c,
+				 const struct core_group_info *info, char *text)
+{
+	const char *group = q->config->groups[c->group].name;
+
+	if (c->target != NODE_NONE && info->current != c->target &&
+	    node_mask_has(info->failed_on, c->target))
+		return say(text, OUTCOME_FAILED, "group %s failed on %s and is online on %s", group,
+			   node_name(q, c->target), node_name(q, info->current));
+	/* it goes there no more: it may have been there, too short for us to see (rule G21) */
+	if (c->target != NODE_NONE && info->current != c->target &&
+	    info->intent.target != c->target)
+		return say(text, OUTCOME_FAILED, "group %s is online on %s, not on %s", group,
+			   node_name(q, info->current), node_name(q, c->target));
+	if ((c->target == NODE_NONE || info->current == c->target) &&
+	    (c->kind != REQUEST_GROUP_MOVE || info->current != c->from ||
+	     c->code == ANSWER_NOTHING_TO_DO))
+		return say(text, OUTCOME_DONE, "group %s is online on %s", group,
+			   node_name(q, info->current));
+	/* the move is over and the group still here: its target was lost, perhaps */
+	if (c->kind == REQUEST_GROUP_MOVE &&
+	    (info->failed_on || (c->target == NODE_NONE && info->intent.target == NODE_NONE)))
+		return say(text, OUTCOME_FAILED,
+			   "group %s did not start on another node and is online on %s again",
+			   group, node_name(q, info->current));
+	say_state(q, c, info, text);
+	return OUTCOME_RUNNING;
+}
+
+static enum outcome group_up(const struct question *q, struct followed *c,
+			     const struct core_group_info *info, char *text)
+{
+	const char *group = q->config->groups[c->group].name;
+
+	if (info->state == GROUP_ONLINE && info->intent.wanted == WANTED_ONLINE &&
+	    info->current == info->intent.owner)
+		return group_online(q, c, info, text);
+	if (info->failed)
+		return say(text, OUTCOME_FAILED, "group %s failed on every available node", group);
+	if (info->state == GROUP_STOP_FAILED)
+		return say(text, OUTCOME_FAILED, "group %s did not stop on %s", group,
+			   node_name(q, info->current));
+	if (is_stuck(q, c, info, text))
+		return OUTCOME_FAILED;
+	say_state(q, c, info, text);
+	return OUTCOME_RUNNING;
+}
+
+/* A resource that runs on all nodes has still to stop on one of the members (rule G40). */
+static bool stands_by(const struct question *q, uint16_t group)
+{
+	struct core_self_info self;
+	unsigned int n;
+
+	core_self_info(q->core, q->now, &self);
+	node_mask_for_each (n, self.view.members) {
+		for (uint16_t i = 0; i < q->config->n_resources; i++)
+			if (q->config->resources[i].group == group &&
+			    core_resource_state(q->core, i, (uint8_t)n) == RESOURCE_STANDBY)
+				return true;
+	}
+	return false;
+}
+
+static enum outcome group_down(const struct question *q, const struct followed *c,
+			       const struct core_group_info *info, char *text)
+{
+	say_state(q, c, info, text);
+	if (info->state == GROUP_OFFLINE)
+		return stands_by(q, c->group) ? OUTCOME_RUNNING : OUTCOME_DONE;
+	return info->state == GROUP_STOP_FAILED ? OUTCOME_FAILED : OUTCOME_RUNNING;
+}
+
+/* ---- 2. how far it is: resources ---- */
+
+static enum outcome resource_up(const struct question *q, struct followed *c,
+				const struct core_group_info *info, char *text)
+{
+	const char *name = q->config->resources[c->object].name;
+	uint8_t at = info->current;
+	enum resource_state state =
+		at == NODE_NONE ? RESOURCE_OFFLINE : core_resource_state(q->core, c->object, at);
+	enum outcome outcome = OUTCOME_RUNNING;
+
+	if (info->failed) {
+		say_state(q, c, info, text);
+		return OUTCOME_FAILED;
+	}
+	if (is_stuck(q, c, info, text))
+		return OUTCOME_FAILED;
+	if (state == RESOURCE_ONLINE && (c->target == NODE_NONE || at == c->target))
+		outcome = OUTCOME_DONE;
+	else if (state == RESOURCE_ONLINE && info->intent.target != c->target)
+		outcome = OUTCOME_FAILED; /* it goes there no more */
+	(void)snprintf(text, COMMAND_TEXT, "resource %s is %s%s%s", name,
+		       resource_state_to_string(state), at == NODE_NONE ? "" : " on ",
+		       at == NODE_NONE ? "" : node_name(q, at));
+	return outcome;
+}
+
+static enum outcome resource_down(const struct question *q, const struct followed *c, char *text)
+{
+	const struct group_config *group = &q->config->groups[c->group];
+	const char *name = q->config->resources[c->object].name;
+	struct core_self_info self;
+
+	core_self_info(q->core, q->now, &self);
+	for (uint8_t i = 0; i < group->n_nodes; i++) {
+		uint8_t node = group->nodes[i];
+		enum resource_state state = core_resource_state(q->core, c->object, node);
+
+		if (!node_mask_has(self.view.members, node) || state == RESOURCE_OFFLINE)
+			continue;
+		(void)snprintf(text, COMMAND_TEXT, "resource %s is %s on %s", name,
+			       resource_state_to_string(state), node_name(q, node));
+		return state == RESOURCE_STOP_FAILED ? OUTCOME_FAILED : OUTCOME_RUNNING;
+	}
+	return say(text, OUTCOME_DONE, "resource %s is offline", name);
+}
+
+/* A stop is done only when the former node surely runs nothing: its client may touch the data. */
+static enum outcome look_at_stop(const struct question *q, struct followed *c,
+				 const struct core_group_info *info, char *text)
+{
+	enum outcome outcome = c->kind == REQUEST_GROUP_STOP ? group_down(q, c, info, text)
+							     : resource_down(q, c, text);
+
+	if (outcome != OUTCOME_DONE || c->from == NODE_NONE ||
+	    !node_is_unproven(q->core, c->from, q->now))
+		return outcome;
+	return say(text, lasts(q, c, true, APART_US) ? OUTCOME_FAILED : OUTCOME_RUNNING,
+		   "group %s may still run on %s, which is unreachable and not confirmed off",
+		   q->config->groups[c->group].name, node_name(q, c->from));
+}
+
+/* Groups and their resources: both are rows of a group. */
+static enum outcome look_at_group(const struct question *q, struct followed *c, char *text)
+{
+	struct core_self_info self;
+	struct core_group_info info;
+
+	core_self_info(q->core, q->now, &self);
+	if (!self.quorate) {
+		bool apart = self.mode == NODE_MODE_STOPPED || lasts(q, c, true, APART_US);
+
+		return say(text, apart ? OUTCOME_FAILED : OUTCOME_RUNNING,
+			   apart ? "%s is not in the cluster any more and cannot tell the "
+				   "result of this command"
+				 : "waiting: node %s has no quorum",
+			   node_name(q, q->self));
+	}
+	core_group_info(q->core, c->group, q->now, &info);
+	if (is_overruled(q, c, &info.intent))
+		return replaced(q, &info.intent.request, text);
+	switch (c->kind) {
+	case REQUEST_GROUP_STOP:
+	case REQUEST_RESOURCE_STOP:
+		return look_at_stop(q, c, &info, text);
+	case REQUEST_RESOURCE_START:
+		return resource_up(q, c, &info, text);
+	default:
+		return group_up(q, c, &info, text);
+	}
+}
+
+/* ---- 2. how far it is: servers ---- */
+
+static bool has_left(const struct core_peer_info *info)
+{
+	return info->state == PEER_LEFT || info->mode == NODE_MODE_STOPPED;
+}
+
+/* A group that could not be stopped keeps its server from leaving. Whoever has left himself knows
+ * it by the resources: no view tells him of groups. */
+static const char *stop_failed_on(const struct question *q, uint8_t node)
+{
+	for (uint16_t i = 0; i < q->config->n_resources; i++)
+		if (core_resource_state(q->core, i, node) == RESOURCE_STOP_FAILED)
+			return q->config->groups[q->config->resources[i].group].name;
+	return NULL;
+}
+
+static bool is_start(const struct followed *c)
+{
+	return c->kind == REQUEST_NODE_START || c->kind == REQUEST_CLUSTER_START;
+}
+
+/* Whether a node that is not where it was told to be is still on its way. */
+static enum outcome look_at_way(const struct question *q, struct followed *c, uint8_t node,
+				char *text)
+{
+	const char *name = node_name(q, node), *group = NULL;
+	struct core_peer_info info;
+	bool leaves;
+
+	core_peer_info(q->core, node, q->now, &info);
+	leaves = info.phase == NODE_MODE_STOPPING || info.phase == NODE_MODE_STOPPED;
+	if (superseded(c, &info.order) && leaves == is_start(c))
+		return replaced(q, &info.order, text);
+	if (is_start(c) && info.state == PEER_MISMATCH)
+		return say(text, OUTCOME_FAILED,
+			   "node %s cannot join: its configuration differs. To compare: holdfast "
+			   "config diff %s",
+			   name, name);
+	if (!is_start(c))
+		group = stop_failed_on(q, node);
+	if (lasts(q, c, !is_start(c) && !leaves, STUCK_US)) /* rule O4 */
+		return say(text, OUTCOME_FAILED, "holdfastd on %s restarted before it had stopped",
+			   name);
+	if (!group)
+		return OUTCOME_RUNNING;
+	return say(text, OUTCOME_FAILED, "group %s did not stop on %s", group, name);
+}
+
+static enum outcome look_at_server(const struct question *q, struct followed *c, char *text)
+{
+	struct core_peer_info info;
+
+	core_peer_info(q->core, c->target, q->now, &info);
+	(void)snprintf(text, COMMAND_TEXT, "node %s is %s%s", node_name(q, c->target),
+		       node_mode_to_string((enum node_mode)info.mode),
+		       info.state == PEER_SILENT || info.state == PEER_UNKNOWN ? ", unreachable"
+		       : info.state == PEER_MEMBER			       ? ""
+									       : ", not a member");
+	if (c->kind == REQUEST_FENCE_CONFIRM) /* in force from the answer on */
+		return OUTCOME_DONE;
+	if (is_start(c) ? info.state == PEER_MEMBER && info.mode == NODE_MODE_ONLINE
+			: has_left(&info))
+		return OUTCOME_DONE;
+	if (info.state == PEER_SILENT)
+		return say(text, OUTCOME_FAILED, "node %s became unreachable before it had %s",
+			   node_name(q, c->target), is_start(c) ? "joined" : "stopped");
+	return look_at_way(q, c, c->target, text);
+}
+
+/* ---- 2. how far it is: the cluster ---- */
+
+static void add_name(const struct question *q, uint8_t node, char *text)
+{
+	size_t n = strlen(text);
+
+	(void)snprintf(text + n, COMMAND_TEXT - n, "%s%s", text[n - 1] == ' ' ? "" : ", ",
+		       node_name(q, node));
+}
+
+/* All servers that can be heard have to come, or to leave. */
+static enum outcome look_at_servers(const struct question *q, struct followed *c, char *text)
+{
+	bool start = c->kind == REQUEST_CLUSTER_START;
+	enum outcome outcome = OUTCOME_DONE;
+	struct core_peer_info info;
+	char why[COMMAND_TEXT];
+
+	(void)snprintf(text, COMMAND_TEXT, "waiting for ");
+	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
+		bool heard, done;
+
+		core_peer_info(q->core, n, q->now, &info);
+		heard = info.state != PEER_UNKNOWN && info.state != PEER_SILENT;
+		done = start ? info.state == PEER_MEMBER && info.mode == NODE_MODE_ONLINE
+			     : has_left(&info);
+		if (done || (!heard && n != q->self))
+			continue;
+		outcome = look_at_way(q, c, n, why);
+		if (outcome != OUTCOME_RUNNING) {
+			memcpy(text, why, sizeof why);
+			return outcome;
+		}
+		add_name(q, n, text);
+	}
+	if (outcome == OUTCOME_DONE)
+		(void)snprintf(text, COMMAND_TEXT,
+			       start ? "all reachable nodes are online"
+				     : "all reachable nodes have stopped");
+	return outcome;
+}
+
+static enum outcome look_at_mode(const struct followed *c, const struct core_cluster_info *info,
+				 char *text)
+{
+	bool wanted = c->kind == REQUEST_CLUSTER_SUSPEND;
+	bool suspended = info->intent.mode == CLUSTER_SUSPENDED;
+
+	(void)snprintf(text, COMMAND_TEXT, "maintenance mode is %s", suspended ? "on" : "off");
+	return suspended == wanted ? OUTCOME_DONE : OUTCOME_RUNNING;
+}
+
+static enum outcome look_at_ratio(const struct followed *c, const struct core_cluster_info *info,
+				  char *text)
+{
+	unsigned int wanted = c->kind == REQUEST_RATIO_SET && c->ratio > 1 ? c->ratio : 1;
+	unsigned int ratio = info->intent.ratio > 1 ? info->intent.ratio : 1;
+	char left[DURATION_STRLEN];
+
+	if (ratio == 1)
+		(void)snprintf(text, COMMAND_TEXT, "timeouts are as configured");
+	else
+		(void)snprintf(text, COMMAND_TEXT, "timeouts are multiplied by %u for %s", ratio,
+			       format_time_span(left, info->ratio_left_us));
+	return ratio == wanted ? OUTCOME_DONE : OUTCOME_RUNNING;
+}
+
+static enum outcome look_at_cluster(const struct question *q, struct followed *c, char *text)
+{
+	struct core_cluster_info info;
+	enum outcome outcome;
+
+	core_cluster_info(q->core, q->now, &info);
+	if (request_about(c->kind) == ABOUT_RATIO)
+		outcome = look_at_ratio(c, &info, text);
+	else if (request_about(c->kind) == ABOUT_MODE)
+		outcome = look_at_mode(c, &info, text);
+	else
+		return look_at_servers(q, c, text);
+	if (outcome != OUTCOME_RUNNING || !superseded(c, &info.intent.request))
+		return outcome;
+	return replaced(q, &info.intent.request, text);
+}
+
+/* ---- 2. how far it is: monitors ---- */
+
+static node_mask monitor_pending(const struct followed *c, const struct core_monitor_info *info,
+				 node_mask nodes)
+{
+	node_mask left = 0;
+	unsigned int n;
+
+	if (c->kind == REQUEST_MONITOR_FAIL)
+		return nodes & ~info->intent.failing;
+	if (c->kind == REQUEST_MONITOR_UNFAIL)
+		return nodes & info->intent.failing;
+	node_mask_for_each (n, nodes) {
+		bool suspended = info->on[n].status == MONITOR_SUSPENDED;
+
+		if (info->on[n].status != MONITOR_UNUSED &&
+		    suspended != (c->kind == REQUEST_MONITOR_SUSPEND))
+			left |= node_bit(n);
+	}
+	return left;
+}
+
+static enum outcome look_at_monitor(const struct question *q, const struct followed *c, char *text)
+{
+	const struct monitor_config *config = &q->config->monitors[c->object];
+	node_mask nodes = c->target == NODE_NONE ? config->nodes : node_bit(c->target);
+	struct core_monitor_info info;
+	node_mask pending;
+	unsigned int n;
+
+	core_monitor_info(q->core, c->object, &info);
+	pending = monitor_pending(c, &info, nodes);
+	if (!pending)
+		return say(text, OUTCOME_DONE, "done on %s",
+			   c->target == NODE_NONE ? "every node" : node_name(q, c->target));
+	if (superseded(c, &info.intent.request))
+		return replaced(q, &info.intent.request, text);
+	(void)snprintf(text, COMMAND_TEXT, "waiting for ");
+	node_mask_for_each (n, pending)
+		add_name(q, (uint8_t)n, text);
+	return OUTCOME_RUNNING;
+}
+
+/* ---- 2. how far it is: volumes ---- */
+
+static enum outcome look_at_volume(const struct question *q, struct followed *c, char *text)
+{
+	struct core_group_info group = {.current = NODE_NONE};
+	struct core_volume_info info;
+
+	core_volume_info(q->core, (uint8_t)c->object, &info);
+	if (superseded(c, &info.intent.request))
+		return replaced(q, &info.intent.request, text);
+	if (c->group != UINT16_MAX)
+		core_group_info(q->core, c->group, q->now, &group);
+	if (c->group == UINT16_MAX || group.intent.wanted != WANTED_ONLINE ||
+	    group.state == GROUP_ONLINE)
+		return say(text, OUTCOME_DONE, "the copy on %s is used", node_name(q, c->target));
+	say_state(q, c, &group, text);
+	return is_stuck(q, c, &group, text) ? OUTCOME_FAILED : OUTCOME_RUNNING;
+}
+
+/* ---- 2. how far it is: sites ---- */
+
+/* Groups that only the active site runs; how many of those that should run do. */
+static unsigned int count_groups(const struct question *q, unsigned int *ret_online)
+{
+	unsigned int n = 0;
+
+	*ret_online = 0;
+	for (uint16_t g = 0; g < q->config->n_groups; g++) {
+		struct core_group_info info;
+
+		core_group_info(q->core, g, q->now, &info);
+		if (!q->config->groups[g].site || info.intent.wanted != WANTED_ONLINE)
+			continue;
+		n++;
+		*ret_online += info.state == GROUP_ONLINE;
+	}
+	return n;
+}
+
+static enum outcome look_at_site(const struct question *q, struct followed *c, char *text)
+{
+	bool promote = c->kind == REQUEST_SITE_PROMOTE, undone;
+	unsigned int online, n = count_groups(q, &online);
+	struct core_site_info info;
+
+	core_site_info(q->core, q->now, &info);
+	(void)snprintf(text, COMMAND_TEXT,
+		       "this site is %s, the other one %s; %u of %u groups online",
+		       site_role_to_string((enum site_role)info.role),
+		       site_role_to_string((enum site_role)info.word.role), online, n);
+	if (promote ? info.serves && online == n
+		    : info.role == SITE_PASSIVE && info.word.role == SITE_ACTIVE)
+		return OUTCOME_DONE;
+	undone = promote ? info.role == SITE_PASSIVE && info.word.role == SITE_ACTIVE
+			 : info.role == SITE_ACTIVE;
+	if (lasts(q, c, undone, APART_US))
+		return say(text, OUTCOME_FAILED,
+			   "the switch was undone. For the reason, at the site that was active: "
+			   "holdfast events");
+	return OUTCOME_RUNNING;
+}
+
+enum outcome command_look(const struct question *q, struct followed *c, char text[COMMAND_TEXT])
+{
+	enum about about = request_about(c->kind);
+
+	if (about == ABOUT_GROUP || about == ABOUT_RESOURCE)
+		return look_at_group(q, c, text);
+	if (about == ABOUT_MONITOR)
+		return look_at_monitor(q, c, text);
+	if (about == ABOUT_VOLUME)
+		return look_at_volume(q, c, text);
+	if (about == ABOUT_SITE)
+		return look_at_site(q, c, text);
+	return about == ABOUT_NODE ? look_at_server(q, c, text) : look_at_cluster(q, c, text);
+}
+
+/* ---- the reply ---- */
 
 #define CHANGED "the configuration has changed meanwhile. Check: holdfast status"
 

@@ -3,7 +3,7 @@
  * Admin commands, from their entry in the agent over the core's answer to what the manager tells of
  * them: what is refused and how, what a client that waits is told, and when it is over.
  */
-#include "manage/follow.h"
+#include "manage/command.h"
 #include "tests/unit/api_fakes.h"
 
 static struct core_group_info *const web = &world.group[WEB];

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_MANAGE_FOLLOW_H
-#define HF_MANAGE_FOLLOW_H
+#ifndef HF_MANAGE_COMMAND_H
+#define HF_MANAGE_COMMAND_H
 
 #include "manage/question.h"
 
