@@ -241,13 +241,6 @@ uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME
 void restore_put_away(struct core *c, const struct volume_row *row);
 void restore_take_out(struct core *c, uint16_t volume);
 
-/* ---- quarantine.c (rule D5) ---- */
-void detect_departed(struct core *c, node_mask departed);
-void detect_admitted(struct core *c, node_mask members);
-void detect_release(struct core *c, uint8_t node);
-node_mask detect_quarantined_here(const struct core *c);
-node_mask detect_quarantined(const struct core *c);
-
 /* ---- proof.c: why an absent node holds nothing ---- */
 /* `incarnation` of `target`, and all before it, are over; it was off at some time since `at`. */
 void fence_is_off(struct core *c, uint8_t target, uint64_t incarnation, ha_time at);
@@ -451,8 +444,7 @@ uint64_t kernel_stall_left(const struct core *c, unsigned int node);
 /* The age of a node's last vector at which a stall counts as a failure, by the ratio in force. */
 uint64_t kernel_stall_limit(const struct core *c);
 uint64_t kernel_stall_age(const struct core *c, unsigned int node);
-
-/* ---- delegate.c: what our kernel may grant in our name ---- */
+/* What our kernel may grant in our name. */
 void delegate_step(struct core *c);
 void delegate_taken_back(struct core *c, const struct core_event *event);
 
@@ -460,6 +452,12 @@ void delegate_taken_back(struct core *c, const struct core_event *event);
 void detect_advance(struct core *c, uint64_t elapsed_us);
 void detect_judge(struct core *c);
 ha_time detect_deadline(const struct core *c);
+/* Quarantine (rule D5). */
+void detect_departed(struct core *c, node_mask departed);
+void detect_admitted(struct core *c, node_mask members);
+void detect_release(struct core *c, uint8_t node);
+node_mask detect_quarantined_here(const struct core *c);
+node_mask detect_quarantined(const struct core *c);
 
 /* ---- mode.c ---- */
 void mode_step(struct core *c);
@@ -508,10 +506,6 @@ void beats_judge(struct core *c);
 ha_time beats_free_at(const struct core *c, unsigned int n);
 /* Rule B9, by what stands in our slot. 1: done; 0: not yet; -EBUSY: another writes there. */
 _must_check_ int beats_inherit(struct core *c, const struct disk_beat *slot);
-
-/* ---- poison.c: orders to end (rule B13) ---- */
-void poison_order(struct core *c, struct core_action *round);
-void poison_obey(struct core *c, const struct disk_order *order);
 
 /* ---- disk.c: the quorum disk ---- */
 void disk_rows(struct core *c, const struct core_event *event);
