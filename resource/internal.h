@@ -2,8 +2,7 @@
 #ifndef HF_RESOURCE_INTERNAL_H
 #define HF_RESOURCE_INTERNAL_H
 
-/* Between the files that are common to resources of every type: resources.c, instances.c,
- * reload.c. */
+/* Between the files that are common to resources of every type: resources.c, instances.c. */
 
 #include "include/instance.h"
 #include "resource/types.h"

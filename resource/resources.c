@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What is common to resources of every type: operations, marks of what runs, answers. */
+/*
+ * What is common to resources of every type: operations, marks of what runs, answers. An order of
+ * the core comes to resources_action(), which has the type's run() carry it out (fip.c, exec.c...).
+ * The operation ends in ended(), at once or when the type says so, and the core gets its answer.
+ */
 #include "resource/held.h"
 #include "resource/internal.h"
 #include "resource/others.h"
@@ -504,6 +508,61 @@ void resources_dispatch(struct resources *r)
 	for (size_t i = 0; r->host.types[i]; i++)
 		if (r->host.types[i]->dispatch)
 			r->host.types[i]->dispatch(r);
+}
+
+/* ---- another configuration: what a resource had stays with it, under another index ---- */
+
+/* The resource of `config` with name, type and group's name of another one; UINT16_MAX: none. */
+static uint16_t find_like(const struct config *config, const struct config *other, uint16_t index)
+{
+	const struct resource_config *like = &other->resources[index];
+	const char *group = other->groups[like->group].name;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->type == like->type && strcmp(r->name, like->name) == 0 &&
+		    strcmp(config->groups[r->group].name, group) == 0)
+			return i;
+	}
+	return UINT16_MAX;
+}
+
+void resources_reload(struct resources *r, const struct config *config)
+{
+	struct run runs[RESOURCES_MAX] = {{0}};
+	bool leftovers[RESOURCES_MAX] = {false}, used[RESOURCES_MAX] = {false};
+	bool fresh[RESOURCES_MAX] = {false};
+	uint16_t next = 0;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		uint16_t from = find_like(r->host.config, config, i);
+
+		fresh[i] = from == UINT16_MAX;
+		if (fresh[i])
+			continue;
+		runs[i] = r->runs[from];
+		leftovers[i] = r->leftovers[from];
+		used[runs[i].number] = true;
+	}
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		while (fresh[i] && used[next]) /* there are as many numbers as resources */
+			next++;
+		if (!fresh[i])
+			continue;
+		r->services[next] = (struct service){0};
+		runs[i].number = next++;
+	}
+	memcpy(r->runs, runs, sizeof r->runs);
+	memcpy(r->leftovers, leftovers, sizeof r->leftovers);
+	r->host.config = config;
+	others_reload(r->others);
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		struct resource_order order = resources_order_for(r, i, 0);
+
+		if (!fresh[i] && order.config->type->renew)
+			order.config->type->renew(&order);
+	}
 }
 
 /* ---- life cycle ---- */
