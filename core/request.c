@@ -95,7 +95,6 @@ static bool request_valid(const struct core *c, const struct request *r)
 	case ABOUT_CONFIG:
 		return true;
 	case ABOUT_NOTHING:
-	case ABOUT_COUNT_:
 		break;
 	}
 	return false;
@@ -142,7 +141,6 @@ uint64_t core_newest(const struct core *c, const struct request *r)
 	case ABOUT_CONFIG:
 	case ABOUT_VOLUME:
 	case ABOUT_NOTHING:
-	case ABOUT_COUNT_:
 		break;
 	}
 	return 0;

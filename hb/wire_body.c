@@ -2,6 +2,7 @@
 /* The body of a vector's datagram: its origin and its sections (docs/wire.md). Pure. */
 #include "hb/internal.h"
 
+#include "include/request.h"
 #include "util/hash.h"
 
 /* ---- the sections that every part carries: head, peers, request, answers ---- */
@@ -123,38 +124,10 @@ static inline void code_peers(struct codec *c, const struct hb_limits *limits,
 	}
 }
 
-/* What a request of each kind names; the other fields are sent as 0. */
-enum operand {
-	OPERAND_GROUP = 1,
-	OPERAND_RESOURCE = 2,
-	OPERAND_MONITOR = 4,
-	OPERAND_RATIO = 8,
-	OPERAND_FORCE = 16, /* in the place of the ratio */
-	OPERAND_VOLUME = 32,
-};
-
-static unsigned int operands(uint8_t kind)
+static bool may_be_forced(uint8_t kind)
 {
-	static const uint8_t table[REQUEST_KIND_COUNT_] = {
-		[REQUEST_GROUP_START] = OPERAND_GROUP,
-		[REQUEST_GROUP_STOP] = OPERAND_GROUP,
-		[REQUEST_GROUP_MOVE] = OPERAND_GROUP,
-		[REQUEST_NODE_STOP] = OPERAND_FORCE,
-		[REQUEST_NODE_SHUTDOWN] = OPERAND_FORCE,
-		[REQUEST_NODE_REBOOT] = OPERAND_FORCE,
-		[REQUEST_RESOURCE_START] = OPERAND_RESOURCE,
-		[REQUEST_RESOURCE_STOP] = OPERAND_RESOURCE,
-		[REQUEST_MONITOR_SUSPEND] = OPERAND_MONITOR,
-		[REQUEST_MONITOR_RESUME] = OPERAND_MONITOR,
-		[REQUEST_MONITOR_FAIL] = OPERAND_MONITOR,
-		[REQUEST_MONITOR_UNFAIL] = OPERAND_MONITOR,
-		[REQUEST_RATIO_SET] = OPERAND_RATIO,
-		[REQUEST_VOLUME_PROMOTE] = OPERAND_VOLUME,
-		[REQUEST_SITE_PROMOTE] = OPERAND_FORCE,
-		[REQUEST_GROUP_PAUSE] = OPERAND_GROUP,
-	};
-
-	return kind < REQUEST_KIND_COUNT_ ? table[kind] : 0;
+	return kind == REQUEST_NODE_STOP || kind == REQUEST_NODE_SHUTDOWN ||
+	       kind == REQUEST_NODE_REBOOT || kind == REQUEST_SITE_PROMOTE;
 }
 
 /* Below `limit`, or 0 if the request does not name it. */
@@ -166,24 +139,27 @@ static void code_operand(struct codec *c, bool named, uint16_t *v, unsigned int 
 	codec_check(c, *v < (named ? limit : 1));
 }
 
+/* Fields that a request of this kind does not name are sent as 0. */
 static void code_request(struct codec *c, const struct hb_limits *limits, struct request *request)
 {
-	unsigned int has;
+	enum about about;
 	uint16_t objects;
+	bool force; /* in the place of the ratio */
 
 	code_request_id(c, &request->id);
 	codec_u8(c, &request->kind);
 	codec_u8(c, &request->target);
-	has = operands(request->kind);
-	objects = has & OPERAND_MONITOR	 ? limits->n_monitors
-		  : has & OPERAND_VOLUME ? limits->n_volumes
-					 : limits->n_resources;
-	code_operand(c, has & OPERAND_GROUP, &request->group, limits->n_groups);
-	code_operand(c, has & (OPERAND_RESOURCE | OPERAND_MONITOR | OPERAND_VOLUME),
+	about = request_about(request->kind);
+	force = may_be_forced(request->kind);
+	objects = about == ABOUT_MONITOR  ? limits->n_monitors
+		  : about == ABOUT_VOLUME ? limits->n_volumes
+					  : limits->n_resources;
+	code_operand(c, about == ABOUT_GROUP, &request->group, limits->n_groups);
+	code_operand(c, about == ABOUT_RESOURCE || about == ABOUT_MONITOR || about == ABOUT_VOLUME,
 		     &request->object, objects);
 	/* A ratio or time out of range is for the coordinator to answer (ANSWER_BAD_VALUE). */
-	code_operand(c, has & (OPERAND_RATIO | OPERAND_FORCE), &request->ratio,
-		     has & OPERAND_FORCE ? 2 : UINT16_MAX + 1);
+	code_operand(c, force || request->kind == REQUEST_RATIO_SET, &request->ratio,
+		     force ? 2 : UINT16_MAX + 1);
 	codec_u64(c, &request->value);
 	/* a person's word about a node is taken where it was said (rule X11): nobody forwards it */
 	codec_check(c, wire_request_ok(&request->id, limits) && request->kind != REQUEST_NONE &&

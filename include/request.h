@@ -3,7 +3,8 @@
 #define HF_INCLUDE_REQUEST_H
 
 /* What each kind of request is about: for the core, which carries it out, for holdfastd, which
- * enters it, and for the manager, which tells what came of it. */
+ * enters it, for the manager, which tells what came of it, and for heartbeats, whose format
+ * depends on it (docs/wire.md). */
 
 #include "include/cluster.h"
 
@@ -18,8 +19,7 @@ enum about {
 	ABOUT_RATIO,
 	ABOUT_CONFIG,
 	ABOUT_VOLUME,
-	ABOUT_SITE,
-	ABOUT_COUNT_
+	ABOUT_SITE
 };
 
 static inline enum about request_about(uint8_t kind)

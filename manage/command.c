@@ -17,50 +17,34 @@
 
 #define SETTLE_US (50 * USEC_PER_MSEC) /* two people at the same moment are not further apart */
 
+static const char *name_as(const char *kind, const char *which)
+{
+	static char name[NAME_SIZE + 24];
+
+	(void)snprintf(name, sizeof name, "%s %s", kind, which);
+	return name;
+}
+
 /* "group web", "the cluster" */
 static const char *name_object(const struct config *config, const struct command *c)
 {
-	static char name[NAME_SIZE + 24];
 	const struct event_names names = names_of(config);
-	const char *kind = "the cluster", *which = "";
+	enum about about = command_about(c);
 
-	switch (command_about(c)) {
-	case ABOUT_GROUP:
-		kind = "group ";
-		which = config->groups[c->group].name;
-		break;
-	case ABOUT_RESOURCE:
-		kind = "resource ";
-		which = config->resources[c->object].name;
-		break;
-	case ABOUT_MONITOR:
-		kind = "monitor ";
-		which = config->monitors[c->object].name;
-		break;
-	case ABOUT_VOLUME:
-		kind = c->object < config->n_volumes ? "volume " : "database ";
-		which = event_name(&names, NAMED_VOLUME, c->object);
-		break;
-	case ABOUT_NODE:
-		kind = "node ";
-		which = config->nodes[c->target].name;
-		break;
-	case ABOUT_SITE:
-		kind = "this site";
-		break;
-	case ABOUT_RATIO:
-		kind = "the timeout ratio";
-		break;
-	case ABOUT_CLUSTER:
-	case ABOUT_MODE:
-	case ABOUT_CONFIG:
-	case ABOUT_NOTHING:
-	case ABOUT_COUNT_:
-	default:
-		break;
-	}
-	(void)snprintf(name, sizeof name, "%s%s", kind, which);
-	return name;
+	if (about == ABOUT_GROUP)
+		return name_as("group", config->groups[c->group].name);
+	if (about == ABOUT_RESOURCE)
+		return name_as("resource", config->resources[c->object].name);
+	if (about == ABOUT_MONITOR)
+		return name_as("monitor", config->monitors[c->object].name);
+	if (about == ABOUT_VOLUME)
+		return name_as(c->object < config->n_volumes ? "volume" : "database",
+			       event_name(&names, NAMED_VOLUME, c->object));
+	if (about == ABOUT_NODE)
+		return name_as("node", config->nodes[c->target].name);
+	if (about == ABOUT_SITE)
+		return "this site";
+	return about == ABOUT_RATIO ? "the timeout ratio" : "the cluster";
 }
 
 /* ---- 1. why it was refused ---- */

@@ -98,17 +98,17 @@ static bool find_copy(struct api *api, struct ctl_call *call, const json_t *para
 static bool find_object(struct api *api, struct ctl_call *call, const json_t *parameters,
 			struct command *command)
 {
-	static const char *const names[ABOUT_COUNT_] = {[ABOUT_GROUP] = "group",
-							[ABOUT_RESOURCE] = "resource",
-							[ABOUT_MONITOR] = "monitor",
-							[ABOUT_NODE] = "server"};
+	static const char *const names[] = {[ABOUT_GROUP] = "group",
+					    [ABOUT_RESOURCE] = "resource",
+					    [ABOUT_MONITOR] = "monitor",
+					    [ABOUT_NODE] = "server"};
 	const struct host *host = api->host;
 	enum about object = command_about(command);
 	int i;
 
 	if (object == ABOUT_VOLUME)
 		return find_copy(api, call, parameters, command);
-	if (!names[object])
+	if (object > ABOUT_NODE || !names[object])
 		return true;
 	i = ctl_get_object(host->config, call, parameters, names[object]);
 	if (i < 0)
