@@ -254,10 +254,7 @@ static void take_head(struct core *c, uint8_t node, const struct vector_head *h)
 
 static void node_row_changed(struct core *c, uint8_t node, const struct node_intent *row)
 {
-	const struct request_id *former = &c->node_intents[node].request;
-	bool new_command = former->node != row->request.node ||
-			   former->incarnation != row->request.incarnation ||
-			   former->number != row->request.number;
+	bool new_command = !request_is(&c->node_intents[node].request, &row->request);
 
 	c->node_intents[node] = *row;
 	if (new_command && row->wanted == WANTED_ONLINE)

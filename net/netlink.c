@@ -154,7 +154,8 @@ static int take_datagram(struct netlink *n)
 	return got > BUFFER_SIZE ? -EMSGSIZE : (int)got;
 }
 
-int netlink_request(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *arg)
+/* Sends `msg` and takes the whole answer. */
+static int netlink_request(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *arg)
 {
 	struct answer answer = {.fn = fn, .arg = arg};
 	struct nlmsghdr *h = nlmsg_hdr(msg);
@@ -176,7 +177,7 @@ int netlink_request(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *
 	return answer.result;
 }
 
-int netlink_dump(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *arg)
+static int netlink_dump(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *arg)
 {
 	int r = -EINTR;
 

@@ -14,7 +14,6 @@
 #include <linux/netlink.h>
 
 struct nl_sock;
-struct nl_msg;
 
 #define NETLINK_TOGETHER 64
 
@@ -36,10 +35,6 @@ _must_check_ int netlink_open(struct netlink *ret);
 /* An all-zero `n` is closed. */
 void netlink_close(struct netlink *n);
 int netlink_monitor_fd(const struct netlink *n);
-
-/* Sends `msg` and takes the whole answer. */
-_must_check_ int netlink_request(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *arg);
-_must_check_ int netlink_dump(struct netlink *n, struct nl_msg *msg, netlink_fn fn, void *arg);
 
 /* Marked with NET_ADDRESS_PROTO. -EEXIST if it is there, unless `replace`. IPv6: without DAD,
  * and deprecated, so that it never becomes the source of connections to elsewhere. */
