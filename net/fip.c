@@ -423,11 +423,6 @@ int net_fip_start(struct net *net, uint16_t fip, const struct net_fip_config *co
 
 /* ---- 4. adding ---- */
 
-static const char *reason(int error)
-{
-	return strerrordesc_np(-error);
-}
-
 /* `again_at`: HA_TIME_ZERO as soon as something changes. */
 static void set_away(struct fip *f, int error, const char *text, ha_time again_at)
 {
@@ -531,7 +526,7 @@ static int add_routes(struct net *net, struct fip *f, int r)
 
 	if (r < 0) {
 		snprintf(f->why, sizeof(f->why), "%s: cannot be added to %s: %s",
-			 net_ip_format(ip, &f->address.ip), f->name, reason(r));
+			 net_ip_format(ip, &f->address.ip), f->name, strerrordesc_np(-r));
 		return r;
 	}
 	r = routes_begin(net, f, f->why);
@@ -674,7 +669,7 @@ static bool leave(struct net *net, struct fip *f, ha_time now)
 		return true;
 	}
 	snprintf(text, sizeof(text), "%s cannot be removed from %s: %s",
-		 net_ip_format(ip, &f->address.ip), f->name, reason(r));
+		 net_ip_format(ip, &f->address.ip), f->name, strerrordesc_np(-r));
 	set_away(f, r, text, ha_time_add(now, REFUSED_US));
 	return false;
 }
@@ -710,7 +705,7 @@ static bool put_back(struct net *net, struct fip *f, const struct fip *to, ha_ti
 		return true;
 	}
 	snprintf(text, sizeof(text), "%s: cannot be added to %s: %s",
-		 net_ip_format(ip, &f->address.ip), to->name, reason(r));
+		 net_ip_format(ip, &f->address.ip), to->name, strerrordesc_np(-r));
 	f->wait_us = longer(away == r ? f->wait_us : 0, REFUSED_US);
 	set_away(f, r, text, ha_time_add(now, f->wait_us));
 	return false;
