@@ -78,6 +78,8 @@ bool core_settled(const struct core *c, unsigned int node);
 /* Rule C3: rows of this peer mean what ours mean. */
 bool core_same_objects(const struct core *c, unsigned int node);
 bool core_suspended(const struct core *c);
+/* Rule K11: what is taken away now would wait for that member to say that it has stopped. */
+bool core_any_stalled(const struct core *c);
 /* This node is the coordinator, and may write rows now (N2, N3). */
 bool core_decides(const struct core *c);
 bool place_failed(const struct core *c, uint16_t group, unsigned int node);
@@ -239,13 +241,6 @@ uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME
 void restore_put_away(struct core *c, const struct volume_row *row);
 void restore_take_out(struct core *c, uint16_t volume);
 
-/* ---- quarantine.c (rule D5) ---- */
-void detect_departed(struct core *c, node_mask departed);
-void detect_admitted(struct core *c, node_mask members);
-void detect_release(struct core *c, uint8_t node);
-node_mask detect_quarantined_here(const struct core *c);
-node_mask detect_quarantined(const struct core *c);
-
 /* ---- proof.c: why an absent node holds nothing ---- */
 /* `incarnation` of `target`, and all before it, are over; it was off at some time since `at`. */
 void fence_is_off(struct core *c, uint8_t target, uint64_t incarnation, ha_time at);
@@ -361,22 +356,8 @@ bool found_astray(const struct core *c, uint16_t index);
 /* A resource of the group is astray, or still looked for: the group does not start here yet. */
 bool found_in_the_way(const struct core *c, uint16_t group);
 
-/* ---- goal.c: what is to run on this node ---- */
-void goal_update(struct core *c, uint16_t group);
-/* The group failed here: all of it is stopped, and the coordinator places it elsewhere (G6).
- * `resource`: which one; UINT16_MAX. `cause`: FAILURE or MONITOR. */
-void group_fail(struct core *c, uint16_t group, uint16_t resource, enum intent_cause cause);
-/* A final action: everything of it is stopped here, and nobody else is given it (rule G14). */
-void group_halt(struct core *c, uint16_t group);
-/* Restarted in place (rule M2): `resource` and what depends on it; UINT16_MAX: all of the group. */
-void group_restart(struct core *c, uint16_t group, uint16_t resource);
-/* A resource of the group is being started or stopped. */
-bool group_busy(const struct core *c, uint16_t group);
-/* A final action: the resource and its dependents stay stopped here until the next order. */
-void resource_halt(struct core *c, uint16_t index);
-
 /* ---- final.c: takes a final action, with its event. `alone`: also if no other node is healthy;
- * else false (F2). For NONE and CONTINUE there is only the event. */
+ * else false (F2). Of those that end no service there is only the event: see group_final(). */
 bool final_take(struct core *c, enum final_action action, bool alone,
 		const struct final_origin *origin);
 /* Does `action` to this machine, at once. The driver says what became of it. */
@@ -392,25 +373,22 @@ bool volume_may_start(struct core *c, uint16_t index);
 /* Fills in how the resource's volume is to be promoted: alone, by force. */
 void volume_order(const struct core *c, uint16_t index, struct core_action *start);
 
-/* ---- resource.c: operations on single resources ---- */
-void resource_start(struct core *c, uint16_t index);
-void resource_stop(struct core *c, uint16_t index);
-void resource_kill(struct core *c, uint16_t index);
+/* ---- group.c: this node's groups and their resources ---- */
+void group_init(struct core *c, const bool *leftovers);
+void group_step(struct core *c);
 void resource_done(struct core *c, const struct core_event *event);
 void resource_lost(struct core *c, const struct core_event *event);
 void resource_expire(struct core *c);
-
-/* ---- drive.c: their order within a group ---- */
-void drive_up(struct core *c, uint16_t group);
-void drive_down(struct core *c, uint16_t group);
-void drive_astray(struct core *c, uint16_t group);
-void drive_addresses(struct core *c);
-/* The resource runs, or counts as if it did: what depends on it may run. */
-bool resource_serves(const struct core *c, uint16_t index);
-
-/* ---- group.c ---- */
-void group_init(struct core *c, const bool *leftovers);
-void group_step(struct core *c);
+/* The group failed here: all of it is stopped, and the coordinator places it elsewhere (G6).
+ * `resource`: which one; UINT16_MAX. `cause`: FAILURE or MONITOR. */
+void group_fail(struct core *c, uint16_t group, uint16_t resource, enum intent_cause cause);
+/* final_take(), also of the actions that stop a group or a resource. */
+bool group_final(struct core *c, enum final_action action, bool alone,
+		 const struct final_origin *origin);
+/* Restarted in place (rule M2): `resource` and what depends on it; UINT16_MAX: all of the group. */
+void group_restart(struct core *c, uint16_t group, uint16_t resource);
+/* A resource of the group is being started or stopped. */
+bool group_busy(const struct core *c, uint16_t group);
 /* Rule G16, of this node. */
 void group_obstacle(struct core *c, const struct core_event *event);
 
@@ -466,8 +444,7 @@ uint64_t kernel_stall_left(const struct core *c, unsigned int node);
 /* The age of a node's last vector at which a stall counts as a failure, by the ratio in force. */
 uint64_t kernel_stall_limit(const struct core *c);
 uint64_t kernel_stall_age(const struct core *c, unsigned int node);
-
-/* ---- delegate.c: what our kernel may grant in our name ---- */
+/* What our kernel may grant in our name. */
 void delegate_step(struct core *c);
 void delegate_taken_back(struct core *c, const struct core_event *event);
 
@@ -475,6 +452,12 @@ void delegate_taken_back(struct core *c, const struct core_event *event);
 void detect_advance(struct core *c, uint64_t elapsed_us);
 void detect_judge(struct core *c);
 ha_time detect_deadline(const struct core *c);
+/* Quarantine (rule D5). */
+void detect_departed(struct core *c, node_mask departed);
+void detect_admitted(struct core *c, node_mask members);
+void detect_release(struct core *c, uint8_t node);
+node_mask detect_quarantined_here(const struct core *c);
+node_mask detect_quarantined(const struct core *c);
 
 /* ---- mode.c ---- */
 void mode_step(struct core *c);
@@ -523,10 +506,6 @@ void beats_judge(struct core *c);
 ha_time beats_free_at(const struct core *c, unsigned int n);
 /* Rule B9, by what stands in our slot. 1: done; 0: not yet; -EBUSY: another writes there. */
 _must_check_ int beats_inherit(struct core *c, const struct disk_beat *slot);
-
-/* ---- poison.c: orders to end (rule B13) ---- */
-void poison_order(struct core *c, struct core_action *round);
-void poison_obey(struct core *c, const struct disk_order *order);
 
 /* ---- disk.c: the quorum disk ---- */
 void disk_rows(struct core *c, const struct core_event *event);
@@ -583,16 +562,6 @@ bool operate_written(const struct core *c, const struct request *r);
 void operate_config_ready(struct core *c, const struct core_event *event);
 void operate_config_step(struct core *c);
 
-/* ---- move.c: groups that go to another node although they run ---- */
-/* Rule K11: what is taken away now would wait for that member to say that it has stopped. */
-bool move_any_stalled(const struct core *c);
-/* The group and those of its team that have a node are sent to `target`. True if any is. */
-bool move_send(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
-/* Moves without a command, if nothing would hold them up: to a better node (G16, M9); back (G9). */
-bool move_where_reached(struct core *c, uint16_t group);
-bool move_back(struct core *c, uint16_t group);
-bool move_together(struct core *c, uint16_t group); /* G21: with those whom it follows */
-
 /* ---- command.c: commands about groups and resources ---- */
 uint8_t command_group_start(struct core *c, const struct request *r);
 uint8_t command_group_stop(struct core *c, const struct request *r);
@@ -600,24 +569,31 @@ uint8_t command_group_move(struct core *c, const struct request *r);
 uint8_t command_group_pause(struct core *c, const struct request *r);
 uint8_t command_resource_start(struct core *c, const struct request *r);
 uint8_t command_resource_stop(struct core *c, const struct request *r);
+/* The group and those of its team that have a node are sent to `target`. True if any is. */
+bool command_set_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
+
+/* ---- move.c: moves without a command, if nothing would hold them up ---- */
+bool move_where_reached(struct core *c, uint16_t group); /* G16, M9: to a better node */
+bool move_back(struct core *c, uint16_t group);		 /* G9 */
+bool move_together(struct core *c, uint16_t group);	 /* G21: with those whom it follows */
 
 /* ---- request.c ---- */
 void request_enter(struct core *c, const struct core_event *event);
+void request_tell(const struct core *c, struct vector_head *h); /* in a heartbeat */
 void request_step(struct core *c);
 ha_time request_deadline(const struct core *c);
 
 /* ---- place.c: as coordinator, which node runs which group ---- */
 void place_step(struct core *c);
 
-/* ---- intent.c: rows of others, and what goes to disk ---- */
-void intent_merge(struct core *c, const struct vector *v);
+/* ---- persist.c: what goes to disk ---- */
 void persist_step(struct core *c);
 void persist_done(struct core *c, uint64_t generation, int result);
 
-/* ---- hear.c: takes in a vector ---- */
-void detect_vector(struct core *c, const struct vector *v, uint8_t link);
+/* ---- vector.c: what heartbeats carry ---- */
+void vector_heard(struct core *c, const struct vector *v, uint8_t link);
 
-/* ---- send.c ---- */
+/* ---- send.c: when they are sent ---- */
 void send_step(struct core *c);
 ha_time send_deadline(const struct core *c);
 

@@ -1,60 +1,58 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Admin commands: entering here, travelling to the coordinator, answered there (rule N4). */
+/*
+ * The way of an admin command, a request, to the coordinator and of its answer back (rule N4):
+ *  1. It enters the queue of the node where it was given: request_enter().
+ *  2. Each heartbeat of that node carries the first request of the queue: request_tell(). The
+ *     other nodes keep the newest head of each peer (vector.c), and so that request.
+ *  3. The coordinator has it carried out, once, by the table below: coordinate(). That writes a
+ *     row. It is accepted when that row is on the disk of every member: finish_answers().
+ *  4. The coordinator's heartbeats carry the answer. The first node finds it there, and gives it
+ *     to its agent: follow_own().
+ * request_step(), at the end, does 3 and 4.
+ */
 #include "core/internal.h"
+#include "include/request.h"
 #include "util/hash.h"
 
-enum about {
-	ABOUT_NOTHING,
-	ABOUT_GROUP,
-	ABOUT_RESOURCE,
-	ABOUT_MONITOR,
-	ABOUT_NODE,
-	ABOUT_CLUSTER, /* all nodes */
-	ABOUT_MODE,
-	ABOUT_RATIO,
-	ABOUT_CONFIG,
-	ABOUT_VOLUME,
-	ABOUT_SITE
-};
+/* ---- kinds of requests ---- */
 
 static const struct {
-	enum about about;
 	bool moves; /* something may start, stop or move: not in maintenance mode (O1) */
 	/* As coordinator. ANSWER_NONE: its row is written, and the answer waits for the disks. */
 	uint8_t (*carry_out)(struct core *c, const struct request *r);
 } kinds[REQUEST_KIND_COUNT_] = {
-	[REQUEST_GROUP_START] = {ABOUT_GROUP, true, command_group_start},
-	[REQUEST_GROUP_STOP] = {ABOUT_GROUP, true, command_group_stop},
-	[REQUEST_GROUP_MOVE] = {ABOUT_GROUP, true, command_group_move},
-	[REQUEST_RESOURCE_START] = {ABOUT_RESOURCE, true, command_resource_start},
-	[REQUEST_RESOURCE_STOP] = {ABOUT_RESOURCE, true, command_resource_stop},
-	[REQUEST_MONITOR_SUSPEND] = {ABOUT_MONITOR, false, monitor_request},
-	[REQUEST_MONITOR_RESUME] = {ABOUT_MONITOR, false, monitor_request},
-	[REQUEST_MONITOR_FAIL] = {ABOUT_MONITOR, false, monitor_request},
-	[REQUEST_MONITOR_UNFAIL] = {ABOUT_MONITOR, false, monitor_request},
-	[REQUEST_NODE_START] = {ABOUT_NODE, false, operate_node_come},
-	[REQUEST_NODE_STOP] = {ABOUT_NODE, true, operate_node_leave},
-	[REQUEST_NODE_SHUTDOWN] = {ABOUT_NODE, true, operate_node_leave},
-	[REQUEST_NODE_REBOOT] = {ABOUT_NODE, true, operate_node_leave},
-	[REQUEST_FENCE_CONFIRM] = {ABOUT_NODE, false, NULL}, /* a word of here, for nobody else */
-	[REQUEST_CLUSTER_START] = {ABOUT_CLUSTER, false, operate_cluster_come},
-	[REQUEST_CLUSTER_STOP] = {ABOUT_CLUSTER, true, operate_cluster_leave},
-	[REQUEST_CLUSTER_SHUTDOWN] = {ABOUT_CLUSTER, true, operate_cluster_leave},
-	[REQUEST_CLUSTER_REBOOT] = {ABOUT_CLUSTER, true, operate_cluster_leave},
-	[REQUEST_CLUSTER_SUSPEND] = {ABOUT_MODE, false, operate_set_mode},
-	[REQUEST_CLUSTER_RESUME] = {ABOUT_MODE, false, operate_set_mode},
-	[REQUEST_RATIO_SET] = {ABOUT_RATIO, false, operate_set_ratio},
-	[REQUEST_RATIO_RESET] = {ABOUT_RATIO, false, operate_reset_ratio},
-	[REQUEST_CONFIG] = {ABOUT_CONFIG, false, operate_set_config},
-	[REQUEST_VOLUME_PROMOTE] = {ABOUT_VOLUME, true, copies_promote},
-	[REQUEST_SITE_PROMOTE] = {ABOUT_SITE, true, site_promote},
-	[REQUEST_SITE_DEMOTE] = {ABOUT_SITE, true, site_demote},
-	[REQUEST_GROUP_PAUSE] = {ABOUT_GROUP, true, command_group_pause},
+	[REQUEST_GROUP_START] = {true, command_group_start},
+	[REQUEST_GROUP_STOP] = {true, command_group_stop},
+	[REQUEST_GROUP_MOVE] = {true, command_group_move},
+	[REQUEST_RESOURCE_START] = {true, command_resource_start},
+	[REQUEST_RESOURCE_STOP] = {true, command_resource_stop},
+	[REQUEST_MONITOR_SUSPEND] = {false, monitor_request},
+	[REQUEST_MONITOR_RESUME] = {false, monitor_request},
+	[REQUEST_MONITOR_FAIL] = {false, monitor_request},
+	[REQUEST_MONITOR_UNFAIL] = {false, monitor_request},
+	[REQUEST_NODE_START] = {false, operate_node_come},
+	[REQUEST_NODE_STOP] = {true, operate_node_leave},
+	[REQUEST_NODE_SHUTDOWN] = {true, operate_node_leave},
+	[REQUEST_NODE_REBOOT] = {true, operate_node_leave},
+	[REQUEST_FENCE_CONFIRM] = {false, NULL}, /* a word of here, for nobody else */
+	[REQUEST_CLUSTER_START] = {false, operate_cluster_come},
+	[REQUEST_CLUSTER_STOP] = {true, operate_cluster_leave},
+	[REQUEST_CLUSTER_SHUTDOWN] = {true, operate_cluster_leave},
+	[REQUEST_CLUSTER_REBOOT] = {true, operate_cluster_leave},
+	[REQUEST_CLUSTER_SUSPEND] = {false, operate_set_mode},
+	[REQUEST_CLUSTER_RESUME] = {false, operate_set_mode},
+	[REQUEST_RATIO_SET] = {false, operate_set_ratio},
+	[REQUEST_RATIO_RESET] = {false, operate_reset_ratio},
+	[REQUEST_CONFIG] = {false, operate_set_config},
+	[REQUEST_VOLUME_PROMOTE] = {true, copies_promote},
+	[REQUEST_SITE_PROMOTE] = {true, site_promote},
+	[REQUEST_SITE_DEMOTE] = {true, site_demote},
+	[REQUEST_GROUP_PAUSE] = {true, command_group_pause},
 };
 
 static enum about about(const struct request *r)
 {
-	return r->kind < REQUEST_KIND_COUNT_ ? kinds[r->kind].about : ABOUT_NOTHING;
+	return request_about(r->kind);
 }
 
 /* The node that a command is about, for its events. */
@@ -148,6 +146,16 @@ uint64_t core_newest(const struct core *c, const struct request *r)
 	return 0;
 }
 
+/* The sender of the order did not know what is wanted by now. */
+static bool came_second(const struct core *c, const struct request *r)
+{
+	uint64_t order = core_newest(c, r);
+
+	return order && r->value && r->value != order && r->value != VALUE_PERMIT;
+}
+
+/* ---- 1. a request enters ---- */
+
 /* What {operand} of the catalogue shows: the index, ratio, force or hash that its kind names. */
 static uint64_t operand(const struct request *r)
 {
@@ -172,20 +180,6 @@ static void answer_token(struct core *c, uint64_t token, const struct request *r
 	e->arg[1] = r->id.number;
 	e->arg[2] = code;
 	e->arg[3] = operand(r);
-}
-
-static bool wants_start(const struct core *c, const struct request *r)
-{
-	return r->kind == REQUEST_CLUSTER_START ||
-	       (r->kind == REQUEST_NODE_START && is_self(c, r->target));
-}
-
-/* The sender of the order did not know what is wanted by now. */
-static bool came_second(const struct core *c, const struct request *r)
-{
-	uint64_t order = core_newest(c, r);
-
-	return order && r->value && r->value != order && r->value != VALUE_PERMIT;
 }
 
 static void enqueue(struct core *c, const struct request *r, uint64_t token, bool restarted)
@@ -233,16 +227,19 @@ void request_enter(struct core *c, const struct core_event *event)
 	}
 }
 
-static void queue_pop(struct core *c, uint8_t code)
+/* ---- 2. heartbeats carry it, and the answers ---- */
+
+void request_tell(const struct core *c, struct vector_head *h)
 {
-	if (c->queue[0].restarted && code == ANSWER_NOTHING_TO_DO)
-		code = ANSWER_ACCEPTED; /* what was to be done began when it entered */
-	answer_token(c, c->queue[0].token, &c->queue[0].request, code);
-	c->n_queue--;
-	for (uint32_t i = 0; i < c->n_queue; i++)
-		c->queue[i] = c->queue[i + 1];
-	todo(c, TODO_AGAIN);
+	if (c->n_queue)
+		h->request = c->queue[0].request;
+	h->n_answers = 0;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		if (is_coordinator(c) && own(c)->answers[n].id.number)
+			h->answers[h->n_answers++] = own(c)->answers[n];
 }
+
+/* ---- 3. the coordinator decides ---- */
 
 /* A row that a former coordinator wrote for this very command. */
 static bool already_written(const struct core *c, const struct request *r)
@@ -316,7 +313,7 @@ static bool has_to_wait(struct core *c, const struct request *r)
 	bool takes =
 		r->kind == REQUEST_GROUP_MOVE || (about(r) == ABOUT_NODE && kinds[r->kind].moves);
 
-	return (takes && move_any_stalled(c) && !core_suspended(c) && !already_written(c, r)) ||
+	return (takes && core_any_stalled(c) && !core_suspended(c) && !already_written(c, r)) ||
 	       (about(r) == ABOUT_SITE && !site_may_decide(c));
 }
 
@@ -377,6 +374,19 @@ static void finish_answers(struct core *c)
 		a->code = d == DURABLE_FAILED ? ANSWER_STORE_FAILED : ANSWER_ACCEPTED;
 		todo(c, TODO_AGAIN);
 	}
+}
+
+/* ---- 4. the answer comes back ---- */
+
+static void queue_pop(struct core *c, uint8_t code)
+{
+	if (c->queue[0].restarted && code == ANSWER_NOTHING_TO_DO)
+		code = ANSWER_ACCEPTED; /* what was to be done began when it entered */
+	answer_token(c, c->queue[0].token, &c->queue[0].request, code);
+	c->n_queue--;
+	for (uint32_t i = 0; i < c->n_queue; i++)
+		c->queue[i] = c->queue[i + 1];
+	todo(c, TODO_AGAIN);
 }
 
 /* Whose answer we wait for: our coordinator, or outside of a view the newest one we hear of. */
@@ -451,6 +461,14 @@ static void follow_own(struct core *c)
 		queue_pop(c, ANSWER_TIMEOUT);
 }
 
+/* ---- commands that bring this node back ---- */
+
+static bool wants_start(const struct core *c, const struct request *r)
+{
+	return r->kind == REQUEST_CLUSTER_START ||
+	       (r->kind == REQUEST_NODE_START && is_self(c, r->target));
+}
+
 /* A row tells this node to leave, or to come back. */
 static void obey_node_row(struct core *c)
 {
@@ -488,6 +506,8 @@ static void come_by_request(struct core *c)
 		mode_restart(c);
 	}
 }
+
+/* ---- each step ---- */
 
 void request_step(struct core *c)
 {
