@@ -7,7 +7,7 @@
 #include "include/volume.h"
 #include "volume/events.h"
 
-/* Each is done by a process of its own: volume/step.c. */
+/* Each is done by a process of its own: volume/main.c. */
 enum step {
 	STEP_NONE,
 	STEP_ASK,  /* once no command of an earlier life is at work: who is ahead, what is left */

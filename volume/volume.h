@@ -278,12 +278,6 @@ int volume_look(struct work *work);
  * `why`. */
 bool volume_let_go(struct work *work);
 
-/* ---- step.c: what `watch` has done by children ---- */
-
-/* One of enum step (volume/plan.h) by its name. `name`: of the snapshot, for steps that need one.
- * -1: there is no such step. */
-int volume_step(struct work *w, const char *step, const char *name);
-
 /* ---- watch.c ---- */
 
 /* Until the agent closes its socket. -errno. */
