@@ -1,15 +1,21 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* How far jobs are (docs/volumes.md, H1). That follows from the state of the cluster, so any node
- * answers for them, also when the one that was asked has gone. */
+/*
+ * What goes on after an order was accepted: how far jobs are (docs/volumes.md, H1), the methods
+ * that tell it, and the round that ends them. All of that follows from the state of the cluster, so
+ * any node answers for a job, also when the one that was asked has gone.
+ */
 #include "manage/order.h"
 
 #include "util/clock.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #define LIST_DEFAULT 100
 #define WAIT_MAX_US  (600 * USEC_PER_SEC)
+
+/* ---- how far a job is ---- */
 
 /* What is in the configuration is all that there was to do. */
 static struct progress done_at_once(const struct question *, const struct job *)
@@ -72,12 +78,6 @@ static void look_at(struct question *q, const struct job *job)
 		order_carry_out(q, &order, progress.undo);
 }
 
-void jobs_look(struct question *q)
-{
-	for (size_t i = 0; i < q->board->n_jobs; i++)
-		look_at(q, &q->board->jobs[i]);
-}
-
 /* ---- the methods ---- */
 
 static json_t *job_json(const struct question *q, const struct job *job)
@@ -130,4 +130,44 @@ json_t *answer_job_list(struct question *q)
 	for (size_t i = 0; i < q->board->n_jobs && i < limit; i++)
 		(void)json_array_append_new(list, job_json(q, &q->board->jobs[i]));
 	return json_pack("{s:o}", "jobs", list);
+}
+
+/* ---- the round ---- */
+
+static void tell_verdict(const struct question *q)
+{
+	struct word word = {.kind = WORD_VERDICT};
+	struct verdict verdict;
+
+	verdict_judge(q->facts, &verdict);
+	word.number = verdict.level;
+	memcpy(word.text, verdict.text, sizeof word.text);
+	(void)line_say(word);
+}
+
+/* One order at most: the next round sees what has come of it. */
+static void tend_volumes(struct question *q)
+{
+	for (uint8_t i = 0; i < q->config->n_volumes; i++) {
+		order_edit *edit = volume_next_of_move(q, i) ?: volume_next_of_deleted(q, i);
+		struct order order = order_about(&q->config->volumes[i]);
+
+		if (!edit)
+			continue;
+		order.value = q->config->volumes[i].moved_s;
+		order_carry_out(q, &order, edit);
+		return;
+	}
+}
+
+/* What is looked after now and then, and is in no hurry. holdfastd asks for a round when there may
+ * be something to do (agent/api/api.c). A round that is interrupted loses nothing. */
+json_t *make_round(struct question *q)
+{
+	tell_verdict(q);
+	for (size_t i = 0; i < q->board->n_jobs; i++)
+		look_at(q, &q->board->jobs[i]);
+	if (q->facts->quorate && !q->board->changing)
+		tend_volumes(q);
+	return NULL;
 }

@@ -1,4 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* How any order is carried out: its edit is made on a copy of the configuration, and all nodes take
+ * the result, by the transaction of `holdfast config apply` (ctl/transaction.c). */
 #include "manage/order.h"
 
 #include "include/transaction.h"

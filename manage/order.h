@@ -48,7 +48,7 @@ char *order_new_uuid(void);
 #define ORDER_REMOVE(list, n, item) \
 	memmove(item, (item) + 1, (size_t)(&(list)[--(n)] - (item)) * sizeof *(item))
 
-/* ---- jobs.c, round.c ---- */
+/* ---- jobs.c ---- */
 
 /* How far a job is, by the state of the cluster. */
 struct progress {
@@ -63,8 +63,6 @@ struct progress job_has_failed(const char *format, ...) __attribute__((format(pr
 struct progress job_is(bool done, unsigned int percent);
 
 question_fn answer_job, answer_job_list, make_round;
-/* Ends the jobs that are done or cannot be. */
-void jobs_look(struct question *q);
 
 /* ---- volume_order.c, volume_move.c ---- */
 

@@ -234,7 +234,7 @@ int ctl_start(struct api *api)
 }
 
 /* How often the manager is to look at jobs and volumes, and at the line for `systemctl status`
- * (manage/round.c); 0: there is no need. */
+ * (manage/jobs.c); 0: there is no need. */
 static uint64_t round_us(const struct api *api)
 {
 	const struct config *config = api->host->config;
