@@ -1,4 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The life of a new configuration in this agent (apply.h has the picture): it is checked and kept,
+ * told to the core as ready, agreed on, and, once agent/swap.c has put it in force, written to the
+ * file. That file is watched, too: people may change it by hand.
+ */
 #include "agent/apply/apply.h"
 
 #include "agent/files/files.h"
@@ -13,12 +18,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/stat.h>
 
 #define MANAGED_BEGIN	 "managed = {" /* of what agents write */
 #define DISK_LIMIT_US	 (30 * USEC_PER_SEC)
 #define APPLY_AGAIN_US	 (USEC_PER_SEC)
 #define INSTALL_AGAIN_US (30 * USEC_PER_SEC)
+#define CALM_US		 (500 * USEC_PER_MSEC) /* an editor writes more than once */
 
 /* ---- what went wrong ---- */
 
@@ -82,6 +89,17 @@ static void ignore(void *, bool ok, const char *answer, size_t)
 {
 	if (!ok)
 		log_warning("%s", answer);
+}
+
+bool apply_agreed(const struct apply *a)
+{
+	struct core_cluster_info info;
+
+	if (!a->pending || !a->host->core)
+		return false;
+	core_cluster_info(a->host->core, clock_boot(), &info);
+	return info.intent.config_hash == a->pending->hash &&
+	       info.intent.config_hash != a->host->config->hash;
 }
 
 static bool is_told(const struct apply *a)
@@ -305,73 +323,7 @@ int apply_prepare(struct apply *a, const char *text, struct config_report *repor
 	return r;
 }
 
-/* ---- applying ---- */
-
-void apply_action(struct apply *a, const struct core_action *action)
-{
-	if (a->state != APPLY_READY || a->pending->hash != action->config.hash) {
-		apply_problem(a, action->config.generation, action->config.hash,
-			      "the new configuration is missing on this node");
-		return; /* it is fetched, like by a node that was away */
-	}
-	a->due = true;
-	a->due_generation = action->config.generation;
-	a->due_hash = action->config.hash;
-	a->due_at = HA_TIME_ZERO;
-}
-
-static void write_file(struct apply *a, ha_time now);
-
-bool apply_is_due(const struct apply *a, ha_time now)
-{
-	return a->due && ha_time_reached(a->due_at, now);
-}
-
-static void on_handed_on(void *userdata, bool ok, const char *answer)
-{
-	struct apply *a = userdata;
-
-	a->handing_on = ok;
-	a->due_at = HA_TIME_ZERO;
-	if (!ok)
-		apply_failed(a, clock_boot(), answer);
-}
-
-bool apply_hand_on(struct apply *a, ha_time now)
-{
-	if (a->handing_on)
-		return true;
-	a->due_at = HA_TIME_NEVER;
-	if (apply_install(a, a->due_generation, on_handed_on, a) < 0)
-		a->due_at = ha_time_add(now, APPLY_AGAIN_US);
-	return false;
-}
-
-void apply_done(struct apply *a, ha_time now)
-{
-	uint64_t generation = a->due_generation;
-
-	a->install_managed = is_by_people_same(a->text, a->pending_text);
-
-	free(a->former);
-	a->former = a->text;
-	a->host->text = a->text = TAKE_PTR(a->pending_text);
-	a->generation = a->generation_max = generation;
-	drop_pending(a);
-	clear_problem(a);
-	host_say(a->host, EVENT_CONFIG_APPLIED, generation, a->host->config->hash, "");
-	a->install_wall_us = a->wall_us = clock_wall_us();
-	a->install_due = true;
-	write_file(a, now);
-}
-
-void apply_failed(struct apply *a, ha_time now, const char *why)
-{
-	apply_problem(a, a->due_generation, a->due_hash, why);
-	a->due_at = ha_time_add(now, APPLY_AGAIN_US);
-}
-
-/* ---- the file ---- */
+/* ---- writing the file ---- */
 
 static void on_installed(void *userdata, bool ok, const char *answer, size_t)
 {
@@ -453,6 +405,158 @@ int apply_install(struct apply *a, uint64_t generation, apply_kept_fn installed,
 	return 0;
 }
 
+/* ---- the cluster has agreed ---- */
+
+void apply_action(struct apply *a, const struct core_action *action)
+{
+	if (a->state != APPLY_READY || a->pending->hash != action->config.hash) {
+		apply_problem(a, action->config.generation, action->config.hash,
+			      "the new configuration is missing on this node");
+		return; /* it is fetched, like by a node that was away */
+	}
+	a->due = true;
+	a->due_generation = action->config.generation;
+	a->due_hash = action->config.hash;
+	a->due_at = HA_TIME_ZERO;
+}
+
+bool apply_is_due(const struct apply *a, ha_time now)
+{
+	return a->due && ha_time_reached(a->due_at, now);
+}
+
+static void on_handed_on(void *userdata, bool ok, const char *answer)
+{
+	struct apply *a = userdata;
+
+	a->handing_on = ok;
+	a->due_at = HA_TIME_ZERO;
+	if (!ok)
+		apply_failed(a, clock_boot(), answer);
+}
+
+bool apply_hand_on(struct apply *a, ha_time now)
+{
+	if (a->handing_on)
+		return true;
+	a->due_at = HA_TIME_NEVER;
+	if (apply_install(a, a->due_generation, on_handed_on, a) < 0)
+		a->due_at = ha_time_add(now, APPLY_AGAIN_US);
+	return false;
+}
+
+void apply_done(struct apply *a, ha_time now)
+{
+	uint64_t generation = a->due_generation;
+
+	a->install_managed = is_by_people_same(a->text, a->pending_text);
+
+	free(a->former);
+	a->former = a->text;
+	a->host->text = a->text = TAKE_PTR(a->pending_text);
+	a->generation = a->generation_max = generation;
+	drop_pending(a);
+	clear_problem(a);
+	host_say(a->host, EVENT_CONFIG_APPLIED, generation, a->host->config->hash, "");
+	a->install_wall_us = a->wall_us = clock_wall_us();
+	a->install_due = true;
+	write_file(a, now);
+}
+
+void apply_failed(struct apply *a, ha_time now, const char *why)
+{
+	apply_problem(a, a->due_generation, a->due_hash, why);
+	a->due_at = ha_time_add(now, APPLY_AGAIN_US);
+}
+
+static void on_removed(void *userdata, bool ok, const char *why)
+{
+	struct apply *a = userdata;
+
+	if (ok)
+		a->again_at = HA_TIME_ZERO;
+	else
+		log_err("this node was removed, but its configuration file cannot say so: %s", why);
+}
+
+/* A removed node ends only when the cluster has agreed: until then it can be started again. The
+ * configuration without it is written, and the next process says so and ends (rule J8). */
+static void end_removed(struct apply *a, ha_time now)
+{
+	struct core_cluster_info info;
+
+	if (!a->pending_removes_us || a->state != APPLY_READY || !apply_agreed(a))
+		return;
+	core_cluster_info(a->host->core, now, &info);
+	if (apply_install(a, info.intent.config_generation, on_removed, a) >= 0)
+		a->pending_removes_us = false; /* once */
+}
+
+/* ---- a file that people have changed by hand, and that is not in force (rule C9) ---- */
+
+static void on_compared(void *userdata, bool ok, const char *answer, size_t)
+{
+	struct apply *a = userdata;
+
+	if (!ok || files_parse_hash(answer, &a->file_hash) < 0)
+		a->file_hash = 0;
+	a->edited = a->file_hash != a->host->config->hash && !a->install_due && !a->installing;
+}
+
+/* Compares the file by what it says, not by its bytes: a changed comment changes nothing. */
+static void look_at_file(struct apply *a, ha_time now)
+{
+	const struct files_job job = {
+		.lane = FILES_DISK,
+		.limit_us = DISK_LIMIT_US,
+		.args = {"hash", a->path},
+		.text = a->text,
+		.n = strlen(a->text),
+		.done = on_compared,
+		.userdata = a,
+	};
+
+	if (!ha_time_reached(a->look_at, now))
+		return;
+	a->look_at = HA_TIME_NEVER;
+	if (files_run(a->files, &job) < 0)
+		a->look_at = ha_time_add(now, DISK_LIMIT_US);
+}
+
+static int on_change(sd_event_source *, const struct inotify_event *event, void *userdata)
+{
+	struct apply *a = userdata;
+
+	if (event->len == 0 || strcmp(event->name, strrchr(a->path, '/') + 1) != 0)
+		return 0;
+	a->look_at = ha_time_add(clock_boot(), CALM_US);
+	a->host->turn(a->host);
+	return 0;
+}
+
+/* If the file cannot be watched, nobody is warned of changes by hand, and that is all. */
+static void watch_file(struct apply *a)
+{
+	char folder[PATH_MAX];
+	int r;
+
+	(void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(a->path, '/') - a->path),
+		       a->path);
+	r = sd_event_add_inotify(a->host->event, &a->watch, *folder ? folder : "/",
+				 IN_CLOSE_WRITE | IN_MOVED_TO, on_change, a);
+	if (r < 0)
+		log_warning("cannot watch %s: %s", a->path, strerror(-r));
+}
+
+void apply_check_edits(const struct apply *a, struct config_report *report)
+{
+	if (a->edited && a->file_hash != a->pending->hash)
+		config_report_warning(report, 0,
+				      "%s was changed by hand on this node. That is not in force, "
+				      "and is replaced now",
+				      a->path);
+}
+
 /* ---- time ---- */
 
 ha_time apply_deadline(const struct apply *a)
@@ -481,9 +585,9 @@ bool apply_dispatch(struct apply *a, ha_time now)
 	}
 	if (ha_time_reached(a->install_at, now))
 		write_file(a, now);
-	apply_look_at_file(a, now);
+	look_at_file(a, now);
 	apply_look_for_newer(a, now);
-	apply_end_removed(a, now);
+	end_removed(a, now);
 	return ha_time_reached(a->again_at, now);
 }
 
@@ -589,7 +693,7 @@ int apply_new(const struct apply_config *config, char *text, struct apply **ret)
 
 void apply_started(struct apply *a)
 {
-	apply_watch_file(a);
+	watch_file(a);
 	if (a->state == APPLY_READY)
 		tell_ready(a);
 }

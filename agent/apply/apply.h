@@ -42,7 +42,7 @@ struct apply {
 	uint64_t wall_us;    /* when it was applied; if not by command: when the file was written */
 	uint64_t generation_max; /* ever applied here */
 
-	/* edited.c */
+	/* changed by hand */
 	char *former; /* the text that was in force before; NULL: not known */
 	sd_event_source *watch;
 	ha_time look_at;    /* when the file is read again */
@@ -137,29 +137,23 @@ ha_time apply_deadline(const struct apply *apply);
 _must_check_ bool apply_dispatch(struct apply *apply, ha_time now);
 
 /*
- * Whether a node can take `config` as far as that changes or removes resources (rule C4). Else
- * `why` says what has to stop first. `leave`: also if a resource is removed that did not stop,
+ * judge.c: whether a node can take `config` as far as that changes or removes resources (rule C4).
+ * Else `why` says what has to stop first. `leave`: also if a resource is removed that did not stop,
  * which may go on running.
  */
 _must_check_ bool apply_can_take(const struct host *host, const struct config *config, uint8_t node,
 				 bool leave, char why[APPLY_PROBLEM]);
 
-/* successor.c: core_regroups() of `config`, and whom it removes. apply_judge() sets
+/* core_regroups() of `config`, and whom it removes. apply_judge() sets
  * pending_reasons, and who can take what is pending. */
 _must_check_ int apply_regroups(const struct host *host, const struct config *config);
 node_mask apply_removes(const struct host *host, const struct config *config);
-/* The cluster has agreed on a configuration without this node: it is written, and the next process
- * says so and ends (J8). */
-void apply_end_removed(struct apply *apply, ha_time now);
 bool apply_has_stopped(const struct host *host); /* its service; this agent runs */
 _must_check_ int apply_judge(struct apply *apply, const struct config *config);
 /* Why a configuration is not applied: in the status, and an event once for each generation and
  * reason. */
 void apply_problem(struct apply *apply, uint64_t generation, uint64_t hash, const char *why);
-/* edited.c: whether the file was changed by hand; and warnings for the person who applies what is
- * pending. */
-void apply_watch_file(struct apply *apply);
-void apply_look_at_file(struct apply *apply, ha_time now);
+/* Warns the person who applies what is pending, if the file here was changed by hand. */
 void apply_check_edits(const struct apply *apply, struct config_report *report);
 /* fetch.c: fetches what the cluster has agreed on, if it is newer than what is here. */
 #define APPLY_LOOK_US USEC_PER_SEC
