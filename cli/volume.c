@@ -16,6 +16,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#define ACCEPT_TIMEOUT_US    (120 * USEC_PER_SEC) /* every node checks the configuration */
+#define WAIT_TIMEOUT_US	     (24 * 3600 * USEC_PER_SEC)
+#define LOOK_US		     (USEC_PER_SEC)
+#define SNAPSHOTS_TIMEOUT_US (30 * USEC_PER_SEC) /* other nodes are asked */
+#define LOOKS		     5 /* without progress, until it says what it waits for */
+#define WHY_SIZE	     320
+
 /* ---- where volumes are kept, for the first one: the configuration says so from then on ---- */
 
 /* Has the cluster keep volumes in a volume group, "vg0" or, with a thin pool, "vg0/pool". */
@@ -28,13 +35,6 @@ static enum cli_exit storage_set(struct cli *cli, const char *place)
 		return code;
 	return config_apply_text(cli, field_string(answer, "text"));
 }
-
-#define ACCEPT_TIMEOUT_US    (120 * USEC_PER_SEC) /* every node checks the configuration */
-#define WAIT_TIMEOUT_US	     (24 * 3600 * USEC_PER_SEC)
-#define LOOK_US		     (USEC_PER_SEC)
-#define SNAPSHOTS_TIMEOUT_US (30 * USEC_PER_SEC) /* other nodes are asked */
-#define LOOKS		     5 /* without progress, until it says what it waits for */
-#define WHY_SIZE	     320
 
 /* ---- following a job ---- */
 

@@ -3,7 +3,6 @@
 
 #include "include/copies.h"
 #include "util/clock.h"
-#include "util/digest.h"
 #include "util/file.h"
 
 #include <inttypes.h>
@@ -11,43 +10,6 @@
 #include <string.h>
 
 #define NOTE_MAX 4096
-
-int copy_links_own(const struct host *host, const struct volume_config *volume)
-{
-	for (uint8_t i = 0; i < volume->n_nodes; i++)
-		if (volume->nodes[i] == host->self)
-			return i;
-	return -1;
-}
-
-bool copy_links_here(const struct host *host, const struct volume_config *volume)
-{
-	return config_copy_of(host->config, volume, host->self) != CONFIG_COPY_NONE;
-}
-
-/* copy_links_own(), but a copy that comes has the place of the one that it replaces, and one that
- * has gone the place of the one that replaced it. */
-static int find_place(const struct host *host, const struct volume_config *volume)
-{
-	int own = copy_links_own(host, volume);
-
-	for (int i = 0; own < 0 && i < volume->n_nodes; i++)
-		if (config_copy_of(host->config, volume, host->self) == CONFIG_COPY_COMES
-			    ? strcmp(host->config->nodes[volume->nodes[i]].name, volume->from) == 0
-			    : volume->to && strcmp(host->config->nodes[volume->nodes[i]].name,
-						   volume->to) == 0)
-			return i;
-	return own < 0 ? 0 : own;
-}
-
-static uint8_t wanted(const struct host *host, const struct volume_config *volume)
-{
-	bool goes = config_copy_of(host->config, volume, host->self) == CONFIG_COPY_GOES;
-
-	if (volume->purged_s || (goes && !volume->to))
-		return VOLUME_PURGED;
-	return volume->deleted_s || goes ? VOLUME_KEPT : VOLUME_IN_USE;
-}
 
 /* The place of a volume, or that of one that is gone: there are as many as volumes. */
 static size_t find(struct copy_links *links, const struct host *host, uint32_t id)
@@ -128,50 +90,4 @@ bool copy_links_choose(struct copy_links *links, const struct host *host, uint8_
 			      can_connect(info.on[other].copy);
 	}
 	return copy_link_choose(&links->volume[i].choice, &facts, clock_boot());
-}
-
-/* ---- what is told ---- */
-
-static void put_copy(const struct node_config *node, uint8_t link, struct volume_settings *s, int i)
-{
-	memcpy(s->copy[i].name, node->name, NAME_SIZE);
-	s->copy[i].address = node->link[link];
-}
-
-/* Letters and digits that only the nodes of this cluster know. */
-static void put_secret(const struct channel_secret *secret, uint32_t id, struct volume_settings *s)
-{
-	uint8_t digest[DIGEST_BYTES];
-
-	digest_hmac(secret->bytes, sizeof secret->bytes, &id, sizeof id, digest);
-	for (size_t i = 0; i < sizeof digest / 2; i++)
-		(void)snprintf(s->secret + 2 * i, 3, "%02x", digest[i]);
-}
-
-void copy_links_settings(struct copy_links *links, const struct host *host,
-			 const struct channel_secret *secret, uint8_t index,
-			 struct volume_settings *ret)
-{
-	const struct config *config = host->config;
-	const struct volume_config *volume = &config->volumes[index];
-	uint8_t link = copy_links_get(links, host, volume->id);
-	int place = find_place(host, volume);
-	const char *self = config->nodes[host->self].name;
-
-	*ret = (struct volume_settings){
-		.kind = VOLUME_MESSAGE_SETTINGS,
-		.wanted = wanted(host, volume),
-		.id = volume->id,
-		.bytes = volume->bytes,
-		.moved = volume->to && strcmp(volume->to, self) == 0 ? volume->moved_s : 0,
-		.first = place == 0,
-		.link = (uint8_t)(link + 1),
-	};
-	memcpy(ret->name, volume->name, NAME_SIZE);
-	(void)snprintf(ret->group, sizeof ret->group, "%s", config->storage.volume_group);
-	if (volume->thin)
-		(void)snprintf(ret->pool, sizeof ret->pool, "%s", config->storage.thin_pool);
-	put_copy(&config->nodes[host->self], link, ret, 0);
-	put_copy(&config->nodes[volume->nodes[!place]], link, ret, 1);
-	put_secret(secret, volume->id, ret);
 }

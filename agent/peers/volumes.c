@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The agent stands between the core and `holdfast-volume watch`, "the program" here. It tells the
+ * program the settings of each copy on this node, the core's clearances, and orders. It takes the
+ * program's reports to the core, makes events of them, and keeps them for the status.
+ */
 #include "agent/peers/volumes.h"
 
 #include "agent/peers/companion.h"
-#include "agent/peers/copy_events.h"
 #include "agent/peers/copy_links.h"
-#include "agent/peers/ends.h"
-#include "agent/peers/snapshots.h"
 #include "include/channel.h"
 #include "include/copies.h"
 #include "util/clock.h"
+#include "util/digest.h"
 #include "util/log.h"
 #include "util/program.h"
 
@@ -27,6 +30,11 @@
 #define LINKS_US       (100 * USEC_PER_MSEC)
 #define LET_GO_US      (5 * USEC_PER_SEC) /* for a clearance that may still come */
 
+struct snapshots {
+	uint8_t n;
+	struct volume_snapshot all[VOLUME_SNAPSHOTS_MAX];
+};
+
 /* What is known of the copy of one volume here. */
 struct copy {
 	struct volume_report report; /* id 0: nothing */
@@ -34,6 +42,16 @@ struct copy {
 	char said[VOLUME_PROBLEM_SIZE]; /* the problem that the last event has told; "": none */
 	ha_time said_at;
 	ha_time frozen_at; /* writes wait since then; HA_TIME_ZERO: they do not */
+};
+
+/* This site's end of a volume that may be paired with one at another site. */
+struct end {
+	uint32_t id;			  /* of the volume; 0: free */
+	bool wanted;			  /* this site is to have it in use */
+	bool said;			  /* so the core was told that it has */
+	bool told;			  /* `pair` */
+	struct volume_pair pair;	  /* as it is to be */
+	struct volume_pair_report report; /* id 0: nothing was said */
 };
 
 struct open_order {
@@ -54,7 +72,7 @@ struct volumes {
 	struct copy copies[VOLUMES_MAX];
 	struct copy_links links;
 	ha_time look_until; /* at the links, also if nothing else wakes the agent */
-	struct ends ends;
+	struct end ends[VOLUMES_MAX];
 	uint32_t last_order;
 	struct open_order orders[ORDERS_MAX];
 };
@@ -68,15 +86,190 @@ union message {
 	struct volume_pair_report pair;
 };
 
-/* ---- settings ---- */
+/* ---- the copies on this node ---- */
+
+/* The place of this node's copy among the volume's copies; -1: there is none. */
+static int own_place(const struct host *host, const struct volume_config *volume)
+{
+	for (uint8_t i = 0; i < volume->n_nodes; i++)
+		if (volume->nodes[i] == host->self)
+			return i;
+	return -1;
+}
+
+/* This node has a copy, or is to have one, or had one that is not removed yet. */
+static bool is_here(const struct host *host, const struct volume_config *volume)
+{
+	return config_copy_of(host->config, volume, host->self) != CONFIG_COPY_NONE;
+}
 
 static uint8_t count_copies(const struct host *host)
 {
 	uint8_t n = 0;
 
 	for (uint8_t i = 0; i < host->config->n_volumes; i++)
-		n = (uint8_t)(n + copy_links_here(host, &host->config->volumes[i]));
+		n = (uint8_t)(n + is_here(host, &host->config->volumes[i]));
 	return n;
+}
+
+static int find_volume(const struct volumes *v, uint32_t id)
+{
+	int i = config_volume_by_id(v->host->config, id);
+
+	return i >= 0 && is_here(v->host, &v->host->config->volumes[i]) ? i : -1;
+}
+
+/* The place of what is known of a copy, or a free one. */
+static struct copy *find_copy(struct volumes *v, uint32_t id)
+{
+	struct copy *free = NULL;
+
+	for (size_t i = 0; i < VOLUMES_MAX; i++) {
+		if (v->copies[i].report.id == id)
+			return &v->copies[i];
+		if (!free && !v->copies[i].report.id)
+			free = &v->copies[i];
+	}
+	return free;
+}
+
+/* ---- their ends towards other sites ---- */
+
+/* The end of volume `id`; NULL: there is none. `add`: then a blank one is made. */
+static struct end *find_end(struct volumes *v, uint32_t id, bool add)
+{
+	struct end *free = NULL;
+
+	for (size_t i = 0; i < VOLUMES_MAX; i++) {
+		if (v->ends[i].id == id)
+			return &v->ends[i];
+		if (!free && !v->ends[i].id)
+			free = &v->ends[i];
+	}
+	if (!add || !free)
+		return NULL;
+	*free = (struct end){.id = id};
+	return free;
+}
+
+/* The program was told just this last. */
+static bool is_told(const struct end *end, const struct volume_pair *pair)
+{
+	/* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): it is cleared as a whole */
+	return end->told && memcmp(&end->pair, pair, sizeof *pair) == 0;
+}
+
+/* Forgets the ends of volumes that have no copy here any more. The program does so too, and has to
+ * be told anew if one comes back. */
+static void forget_ends(struct volumes *v)
+{
+	const struct config *config = v->host->config;
+
+	for (size_t i = 0; i < VOLUMES_MAX; i++) {
+		int k = v->ends[i].id ? config_volume_by_id(config, v->ends[i].id) : -1;
+
+		if (k < 0 ||
+		    config_copy_of(config, &config->volumes[k], v->host->self) != CONFIG_COPY_USED)
+			v->ends[i] = (struct end){0};
+	}
+}
+
+/* The program begins anew: it is told again, and what the last one said is over. */
+static void restart_ends(struct volumes *v)
+{
+	for (size_t i = 0; i < VOLUMES_MAX; i++) {
+		v->ends[i].told = false;
+		v->ends[i].report = (struct volume_pair_report){0};
+	}
+}
+
+/* Programs of this site may use the volume, as far as the core is concerned (rule Y5). */
+static bool site_serves(struct volumes *v, uint8_t volume)
+{
+	const struct volume_config *config = &v->host->config->volumes[volume];
+	const struct end *end = find_end(v, config->id, false);
+	struct core_volume_info info;
+
+	if (!end)
+		return !config->target && !config->back &&
+		       !config_volume_pair(v->host->config, volume);
+	if (!end->wanted || !end->pair.uuid[0])
+		return end->wanted;
+	if (end->report.id)
+		return end->report.up && end->report.serves;
+	/* what runs goes on while the program that knows begins anew */
+	core_volume_info(v->host->core, volume, &info);
+	return !info.away;
+}
+
+/* ---- settings for the program ---- */
+
+/* own_place(), but a copy that comes has the place of the one that it replaces, and one that
+ * has gone the place of the one that replaced it. */
+static int find_place(const struct host *host, const struct volume_config *volume)
+{
+	int own = own_place(host, volume);
+
+	for (int i = 0; own < 0 && i < volume->n_nodes; i++)
+		if (config_copy_of(host->config, volume, host->self) == CONFIG_COPY_COMES
+			    ? strcmp(host->config->nodes[volume->nodes[i]].name, volume->from) == 0
+			    : volume->to && strcmp(host->config->nodes[volume->nodes[i]].name,
+						   volume->to) == 0)
+			return i;
+	return own < 0 ? 0 : own;
+}
+
+static uint8_t wanted_here(const struct host *host, const struct volume_config *volume)
+{
+	bool goes = config_copy_of(host->config, volume, host->self) == CONFIG_COPY_GOES;
+
+	if (volume->purged_s || (goes && !volume->to))
+		return VOLUME_PURGED;
+	return volume->deleted_s || goes ? VOLUME_KEPT : VOLUME_IN_USE;
+}
+
+static void put_copy(const struct node_config *node, uint8_t link, struct volume_settings *s, int i)
+{
+	memcpy(s->copy[i].name, node->name, NAME_SIZE);
+	s->copy[i].address = node->link[link];
+}
+
+/* Letters and digits that only the nodes of this cluster know. */
+static void put_secret(const struct channel_secret *secret, uint32_t id, struct volume_settings *s)
+{
+	uint8_t digest[DIGEST_BYTES];
+
+	digest_hmac(secret->bytes, sizeof secret->bytes, &id, sizeof id, digest);
+	for (size_t i = 0; i < sizeof digest / 2; i++)
+		(void)snprintf(s->secret + 2 * i, 3, "%02x", digest[i]);
+}
+
+/* All but `index` and `n`. */
+static void make_settings(struct volumes *v, uint8_t index, struct volume_settings *ret)
+{
+	const struct host *host = v->host;
+	const struct config *config = host->config;
+	const struct volume_config *volume = &config->volumes[index];
+	uint8_t link = copy_links_get(&v->links, host, volume->id);
+	int place = find_place(host, volume);
+	const char *self = config->nodes[host->self].name;
+
+	*ret = (struct volume_settings){
+		.kind = VOLUME_MESSAGE_SETTINGS,
+		.wanted = wanted_here(host, volume),
+		.id = volume->id,
+		.bytes = volume->bytes,
+		.moved = volume->to && strcmp(volume->to, self) == 0 ? volume->moved_s : 0,
+		.first = place == 0,
+		.link = (uint8_t)(link + 1),
+	};
+	memcpy(ret->name, volume->name, NAME_SIZE);
+	(void)snprintf(ret->group, sizeof ret->group, "%s", config->storage.volume_group);
+	if (volume->thin)
+		(void)snprintf(ret->pool, sizeof ret->pool, "%s", config->storage.thin_pool);
+	put_copy(&config->nodes[host->self], link, ret, 0);
+	put_copy(&config->nodes[volume->nodes[!place]], link, ret, 1);
+	put_secret(&v->secret, volume->id, ret);
 }
 
 static int tell(const struct volumes *v, const void *message, size_t n)
@@ -104,12 +297,12 @@ static int tell_settings(struct volumes *v)
 	for (uint8_t i = 0; r >= 0 && i < config->n_volumes; i++) {
 		struct volume_settings s;
 
-		if (!copy_links_here(v->host, &config->volumes[i]))
+		if (!is_here(v->host, &config->volumes[i]))
 			continue;
-		if (copy_links_own(v->host, &config->volumes[i]) >= 0)
+		if (own_place(v->host, &config->volumes[i]) >= 0)
 			(void)copy_links_choose(&v->links, v->host, i,
 						volumes_report(v, config->volumes[i].id));
-		copy_links_settings(&v->links, v->host, &v->secret, i, &s);
+		make_settings(v, i, &s);
 		s.index = index++;
 		s.n = n;
 		r = tell(v, &s, sizeof s);
@@ -120,35 +313,14 @@ static int tell_settings(struct volumes *v)
 
 /* ---- what the program says ---- */
 
-static int find_volume(const struct volumes *v, uint32_t id)
-{
-	int i = config_volume_by_id(v->host->config, id);
-
-	return i >= 0 && copy_links_here(v->host, &v->host->config->volumes[i]) ? i : -1;
-}
-
-/* The place of what is known of a copy, or a free one. */
-static struct copy *find_copy(struct volumes *v, uint32_t id)
-{
-	struct copy *free = NULL;
-
-	for (size_t i = 0; i < VOLUMES_MAX; i++) {
-		if (v->copies[i].report.id == id)
-			return &v->copies[i];
-		if (!free && !v->copies[i].report.id)
-			free = &v->copies[i];
-	}
-	return free;
-}
-
 /* Tells the core of a report, but not of a copy that comes or goes: it knows none (rule U17). */
 static void tell_core(struct volumes *v, uint8_t index, const struct volume_report *r)
 {
 	const struct volume_config *volume = &v->host->config->volumes[index];
-	bool serves = ends_serve(v->host, &v->ends, index);
-	struct end *end = ends_find(&v->ends, volume->id, false);
+	bool serves = site_serves(v, index);
+	struct end *end = find_end(v, volume->id, false);
 	node_mask self = node_bit(v->host->self);
-	node_mask other = node_bit(volume->nodes[!copy_links_own(v->host, volume)]);
+	node_mask other = node_bit(volume->nodes[!own_place(v->host, volume)]);
 	const struct core_event event = {
 		.type = CORE_EVENT_VOLUME,
 		.volume = {.volume = index,
@@ -164,7 +336,7 @@ static void tell_core(struct volumes *v, uint8_t index, const struct volume_repo
 			   .promoted = (r->promoted ? self : 0) | (r->there ? other : 0),
 			   .wall_s = clock_wall_us() / USEC_PER_SEC}};
 
-	if (copy_links_own(v->host, volume) < 0)
+	if (own_place(v->host, volume) < 0)
 		return;
 	v->host->post(v->host, &event);
 	if (end)
@@ -196,6 +368,27 @@ static void say_trouble(struct volumes *v, struct copy *copy, ha_time now)
 			 (uint64_t)index, 0, problem);
 }
 
+/* That a volume has grown is told by the node that has it in use, or by each if none has. */
+static void say_size(struct host *host, uint8_t index, uint64_t before,
+		     const struct volume_report *r)
+{
+	if (before && r->bytes > before && (r->promoted || !r->there))
+		host_say(host, EVENT_VOLUME_GROWN, index, r->bytes, "");
+}
+
+/* Both nodes notice a split; the one with the first copy says it. One that looks for the first time
+ * has said it before. */
+static void say_split(struct host *host, uint8_t index, uint8_t before, uint8_t now)
+{
+	if (before == now || before == COPY_UNKNOWN || now == COPY_UNKNOWN ||
+	    own_place(host, &host->config->volumes[index]) != 0)
+		return;
+	if (now == COPY_SPLIT)
+		host_say(host, EVENT_VOLUME_SPLIT, index, 0, "");
+	else if (before == COPY_SPLIT)
+		host_say(host, EVENT_VOLUME_HEALED, index, 0, "");
+}
+
 static void take_report(struct volumes *v, struct volume_report *report)
 {
 	int index = find_volume(v, report->id);
@@ -204,7 +397,11 @@ static void take_report(struct volumes *v, struct volume_report *report)
 	report->problem[sizeof report->problem - 1] = '\0';
 	if (index < 0 || !copy || report->copy >= COPY_STATE_COUNT_)
 		return; /* it was configured a moment ago */
-	copy_events_say(v->host, (uint8_t)index, &copy->report, report);
+	/* a copy that comes or goes is not one of the volume's */
+	if (own_place(v->host, &v->host->config->volumes[index]) >= 0) {
+		say_size(v->host, (uint8_t)index, copy->report.bytes, report);
+		say_split(v->host, (uint8_t)index, copy->report.copy, report->copy);
+	}
 	copy->report = *report;
 	if (report->copy != COPY_UNKNOWN) /* else only the problem counts */
 		tell_core(v, (uint8_t)index, report);
@@ -222,13 +419,13 @@ static void tell_core_again(struct volumes *v, const struct end *end)
 	const struct volume_report *report = volumes_report(v, end->id);
 
 	if (index >= 0 && report && report->copy != COPY_UNKNOWN &&
-	    ends_serve(v->host, &v->ends, (uint8_t)index) != end->said)
+	    site_serves(v, (uint8_t)index) != end->said)
 		tell_core(v, (uint8_t)index, report);
 }
 
 static void take_pair_report(struct volumes *v, struct volume_pair_report *report)
 {
-	struct end *end = report->id ? ends_find(&v->ends, report->id, false) : NULL;
+	struct end *end = report->id ? find_end(v, report->id, false) : NULL;
 
 	report->problem[sizeof report->problem - 1] = '\0';
 	if (!end)
@@ -249,7 +446,29 @@ static void take_snapshot(struct volumes *v, struct volume_snapshot *snapshot)
 	if (!copy || find_volume(v, snapshot->id) < 0 || snapshot->n > VOLUME_SNAPSHOTS_MAX)
 		return;
 	copy->report.id = snapshot->id;
-	snapshots_take(&copy->snapshots, snapshot);
+	copy->snapshots.n = snapshot->n;
+	if (snapshot->index < snapshot->n)
+		copy->snapshots.all[snapshot->index] = *snapshot;
+}
+
+/* An order was carried out. Who has given the order looks for the snapshot at once; the list comes
+ * later. `bytes`: of the volume. */
+static void snapshots_ordered(struct snapshots *s, const struct volume_order *order, uint64_t bytes)
+{
+	struct volume_snapshot *last = &s->all[s->n % VOLUME_SNAPSHOTS_MAX];
+	uint8_t i = 0;
+
+	while (i < s->n && strcmp(s->all[i].name, order->name) != 0)
+		i++;
+	if (order->what == VOLUME_SNAPSHOT && i == s->n && i < VOLUME_SNAPSHOTS_MAX) {
+		*last = (struct volume_snapshot){
+			.id = order->id, .created_wall_us = clock_wall_us(), .bytes = bytes};
+		memcpy(last->name, order->name, sizeof last->name);
+		s->n++;
+	} else if (order->what == VOLUME_SNAPSHOT_REMOVE && i < s->n) {
+		s->n--;
+		memmove(&s->all[i], &s->all[i + 1], (size_t)(s->n - i) * sizeof s->all[i]);
+	}
 }
 
 static void take_done(struct volumes *v, struct volume_done *done)
@@ -297,7 +516,7 @@ static int on_opened(void *userdata)
 	struct volumes *v = userdata;
 
 	v->problem[0] = '\0';
-	ends_restart(&v->ends);
+	restart_ends(v);
 	return tell_settings(v);
 }
 
@@ -422,11 +641,13 @@ void volumes_reload(struct volumes *v)
 		else if (r->id)
 			take_new_part(v, (uint8_t)index, &v->copies[i].report);
 	}
-	ends_forget(&v->ends, v->host);
+	forget_ends(v);
 	look_for_program(v);
 	if (v->process.fd >= 0 && tell_settings(v) < 0)
 		companion_close(&v->process); /* it does not read: the end of its input ends it */
 }
+
+/* ---- time ---- */
 
 ha_time volumes_deadline(const struct volumes *v)
 {
@@ -493,7 +714,7 @@ static void look_at_links(struct volumes *v, ha_time now)
 	v->links.looked_at = now;
 	for (uint8_t i = 0; i < config->n_volumes; i++) {
 		uint32_t id = config->volumes[i].id;
-		int own = copy_links_own(v->host, &config->volumes[i]);
+		int own = own_place(v->host, &config->volumes[i]);
 
 		if (own < 0 || !copy_links_choose(&v->links, v->host, i, volumes_report(v, id)))
 			continue;
@@ -518,7 +739,7 @@ void volumes_dispatch(struct volumes *v, ha_time now)
 	}
 }
 
-/* ---- to the program ---- */
+/* ---- clearances, pairs and orders for the program ---- */
 
 void volumes_allow(struct volumes *v, const struct core_action *action)
 {
@@ -541,11 +762,11 @@ void volumes_allow(struct volumes *v, const struct core_action *action)
 
 void volumes_pair(struct volumes *v, const struct volume_pair *pair, bool wanted)
 {
-	struct end *end = ends_find(&v->ends, pair->id, true);
+	struct end *end = find_end(v, pair->id, true);
 
 	if (!end)
 		return;
-	if (!ends_told(end, pair)) {
+	if (!is_told(end, pair)) {
 		end->pair = *pair;
 		end->pair.kind = VOLUME_MESSAGE_PAIR;
 		end->told = v->process.fd >= 0 && tell(v, &end->pair, sizeof end->pair) >= 0;
@@ -594,14 +815,14 @@ const struct volume_report *volumes_report(const struct volumes *v, uint32_t id)
 
 const struct volume_pair_report *volumes_pair_report(struct volumes *v, uint32_t id)
 {
-	const struct end *end = ends_find(&v->ends, id, false);
+	const struct end *end = find_end(v, id, false);
 
 	return end && end->report.id && end->report.up ? &end->report : NULL;
 }
 
 bool volumes_is_back(struct volumes *v, uint32_t id)
 {
-	const struct end *end = ends_find(&v->ends, id, false);
+	const struct end *end = find_end(v, id, false);
 
 	return end && end->report.back;
 }
