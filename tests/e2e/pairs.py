@@ -5,7 +5,8 @@ import time
 
 from scenarios import check
 from sites import refused, wait_state
-from lib import sh
+from lib import Varlink, sh
+from trouble import find_manager
 from volumes import Volumes, ready
 
 PATIENCE = 240  # a pair takes some twenty commands of DRBD and LVM to begin, each a process
@@ -385,4 +386,41 @@ def pair_role_half(_):
             check(not false, f'{c.NAME} was alarmed for nothing: {false}')
 
 
-ALL = [pair, pair_ended, pair_cut, pair_lost, pair_wait, pair_program, pair_role, pair_role_half]
+def orders(c):
+    """Processes of managers that last for more than a moment: a question takes milliseconds."""
+    def questions():
+        managers = [str(pid) for n in c.names if (pid := find_manager(c.agents[n].pid))]
+        return set(sh('pgrep', '--parent', ','.join(managers), check=False).stdout.split())
+    first = questions()
+    time.sleep(1)
+    return first & questions()
+
+
+def pair_take_late(_):
+    """A site takes the role while the other is cut off. Its order to take the volume has to wait for another change of the
+    configuration, and the other site is back meanwhile: that site is asked for its newer data, not overruled (Y7)."""
+    with Pair() as p:
+        here, there = use_by_role(p)
+        there.cli('m1', 'volume', 'pair', 'db', there.key(here.cli('n3', 'volume', 'pair', 'db').stdout), '--overwrite', '--wait')
+        p.wait_active()
+        with Varlink(there.socket('m1')) as first:
+            there.wait('our turn', lambda: 'error' not in first.call('ConfigReserve', id='first'))
+            p.cut()
+            there.wait_pair(state='cut')
+            here.write(here.wait_used(), 'db', b'two')
+            promote = ('m3', 'site', 'promote', '--accept-data-loss')
+            there.wait('the other site to be given up', lambda: there.cli(*promote, check=False).returncode == 0, PATIENCE)
+            waiting = there.wait('the order to wait', lambda: orders(there), PATIENCE)
+            p.cut(False)
+            for n in there.names:
+                wait_state(there, n, 'connected')
+        there.wait('the order to end', lambda: not waiting & orders(there))
+        there.wait('the program to run', lambda: there.running('app'), PATIENCE)
+        check(not any(there.events(n, 'pair-forced') for n in there.names), 'a site that is back was overruled')
+        p.wait_active()
+        check(there.read(there.wait_used(), 'db') == b'two', 'data are lost')
+        check(not here.running('app'), 'it runs at both sites')
+        return 'switched in good order'
+
+
+ALL = [pair, pair_take_late, pair_ended, pair_cut, pair_lost, pair_wait, pair_program, pair_role, pair_role_half]

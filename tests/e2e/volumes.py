@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Replicated volumes from the command to the data, on real agents; DRBD and LVM are played by tests/volume/standin.py."""
+import contextlib
 import json
 import os
 import subprocess
@@ -308,6 +309,50 @@ def volume_two_of_a_name(_):
         return refused.stderr.strip()
 
 
+@contextlib.contextmanager
+def overtaken(c, node, method, words, **parameters):
+    """An order about db waits for its turn behind a slow snapshot of volume other, whose group is stopped, on `node`. What is done
+    meanwhile makes the order wrong: it has to fail with `words`, before any of its steps has touched a copy."""
+    kernel = c.drbd.nodes[node]
+    with Varlink(c.socket('n3')) as agent:
+        kernel.waits = 'lvcreate'
+        agent.call('VolumeSnapshot', volume='other', name='slow')
+        c.wait('the slow snapshot to begin', lambda: any('--snapshot' in w for w in kernel.log if 'hf-2.slow' in w))
+        job = agent.call(method, volume='db', **parameters)['parameters']['job']
+        yield
+        check(agent.call('JobGet', job=job)['parameters']['job']['state'] == 'running', 'the order has not waited')
+        kernel.waits = None
+        end = agent.call('JobGet', job=job, wait_us=15000000)['parameters']['job']
+    touched = [w for n in c.drbd.nodes.values() for w in n.log if any('.lost-' in word for word in w)]
+    check(not touched, f'its steps have begun: {touched}')
+    check(end['state'] == 'failed' and words in end['message'], f'the job is {end}')
+
+
+def with_other(c):
+    """The volumes that overtaken() needs. Returns who has db."""
+    ready(c)
+    for name in ('db', 'other'):
+        c.cli('n3', 'volume', 'create', name, '8M', '--thin', '--wait')
+    c.cli('n3', 'group', 'stop', 'other', '--wait')
+    return c.wait_group('n3', 'db')['current']
+
+
+def volume_back_late(_):
+    """While a restore waits for its turn the group is started: the volume keeps its data."""
+    with Volumes() as c:
+        owner = with_other(c)
+        c.write(owner, 'db', b'old')
+        c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--wait')
+        c.write(owner, 'db', b'new')
+        c.cli('n3', 'group', 'stop', 'db', '--wait')
+        with overtaken(c, owner, 'VolumeRestore', 'volume db is in use', snapshot='monday'):
+            c.cli('n3', 'group', 'start', 'db', owner, '--wait')
+        for command in ('stop', 'start'):
+            c.cli('n3', 'group', command, 'db', '--wait')
+        check(c.read(c.wait_group('n3', 'db')['current'], 'db') == b'new', 'it has got the data of the snapshot')
+        return 'refused when its turn came'
+
+
 def volume_back(_):
     """Snapshots by a node without a copy: listed, read, and written back, though the agent that does it is killed."""
     with Volumes() as c:
@@ -428,9 +473,7 @@ def volume_first(_):
 def volume_split(_):
     """A person has used the older copy: its data stay, once both nodes are in the cluster and he says so."""
     with Volumes() as c:
-        ready(c)
-        c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
-        owner = c.wait_group('n3', 'db')['current']
+        owner = with_other(c)
         heir = 'n2' if owner == 'n1' else 'n1'
         c.power_off(heir)
         alone = c.drbd.nodes[owner]
@@ -444,9 +487,12 @@ def volume_split(_):
         c.boot(owner)
         c.wait('the split to be told', lambda: 'split' in c.copies('n3', 'db').values())
         heal = ('volume', 'heal', 'db', '--keep', heir, '--wait')
-        c.cli('n3', 'server', 'stop', owner, '--yes', '--wait')
+        out = f'node {owner} has a copy of volume db, and is not in the cluster'
+        c.wait_copies('n3', 'other', n1='complete', n2='complete')
+        with overtaken(c, heir, 'VolumeHeal', out, keep=heir):
+            c.cli('n3', 'server', 'stop', owner, '--yes', '--wait')
         said = c.cli('n3', *heal, check=False).stderr
-        check(f'node {owner} has a copy of volume db, and is not in the cluster' in said, said)
+        check(out in said, said)
         c.cli('n3', 'server', 'start', owner, '--wait')
         c.wait('both to be there', lambda: c.cli('n3', *heal, check=False).returncode == 0)
         c.wait_copies('n3', 'db', n1='complete', n2='complete')
@@ -491,4 +537,4 @@ def volume_links(_):
         return f'moved in {took:.1f} s'
 
 
-ALL = [volume, volume_first, volume_links, volume_back, volume_two_of_a_name, volume_back_below, volume_group_stays, volume_resize, volume_split, volume_half_snapshot, volume_cut, volume_kept, volume_waits, volume_full, volume_killed]
+ALL = [volume, volume_back_late, volume_first, volume_links, volume_back, volume_two_of_a_name, volume_back_below, volume_group_stays, volume_resize, volume_split, volume_half_snapshot, volume_cut, volume_kept, volume_waits, volume_full, volume_killed]

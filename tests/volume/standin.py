@@ -55,6 +55,7 @@ class Node:
         self.filters = {}  # the administrator's, in lvm.conf
         self.group_fails = False  # LVM cannot read or lock the volume group
         self.hangs = None  # a program that always does
+        self.waits = None  # a program that goes on only when this is None again
         self.opened = set()  # logical volumes that somebody uses
         self.log = []
         os.makedirs(f'{self.folder}/mapper')
@@ -243,6 +244,8 @@ class Standin:
         how = node.trouble[0] if node.trouble and node.trouble[1] == node.count else ''
         if how == 'hang' or tool == node.hangs or tool in ('lvs', 'vgs') and reads_what_hangs(node, argv):
             time.sleep(1000)
+        while tool == node.waits:
+            time.sleep(0.01)
         if how == 'fail':
             return 20, f'{tool}: it was told to fail'
         try:
