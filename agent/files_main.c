@@ -2,7 +2,7 @@
 /* The other side of files.c, in holdfast-work: it may wait for disks and other nodes. */
 #include "agent/files/files.h"
 
-#include "include/advice.h"
+#include "include/config_take.h"
 #include "include/config_key.h"
 #include "include/deciders.h"
 #include "agent/machine/missing.h"
@@ -59,6 +59,20 @@ static int put(const char *directory, const char *name, const char *text)
 	int r = join(path, directory, name);
 
 	return r < 0 ? r : file_put(path, text, strlen(text), NULL);
+}
+
+/* ---- check ---- */
+
+static int check(char *const *, char *text)
+{
+	static struct config_report report;
+	_cleanup_free_ char *lines = NULL;
+	struct config *config = NULL;
+
+	if (config_load_text("the new file", text, &config, &report) >= 0)
+		(void)config_free(config);
+	lines = config_report_to_lines(&report);
+	return lines && answer(lines, strlen(lines)) >= 0 ? 0 : fail("no memory");
 }
 
 /* ---- keep, forget ---- */
@@ -161,32 +175,26 @@ static void check_return(const struct config *config, const struct past *past,
 	(void)config_free(former);
 }
 
-/* "w LINE TEXT" or "e LINE TEXT" for each thing that this machine has or has not. */
+/* The warnings of a text, and what this machine lacks for it, as config_report_to_lines(). */
 static char *look_around(const char *text, unsigned int deciders, const struct past *past)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
-	char *found = NULL;
-	size_t size;
-	FILE *out = open_memstream(&found, &size);
 
-	if (!out)
+	if (!report)
 		return NULL;
-	if (report && config_load_text("the new file", text, &config, report) >= 0) {
-		memset(report, 0, sizeof *report); /* the agent has reported the text's problems */
-		if (past)
-			check_return(config, past, report);
-		try_deciders(config, deciders, report);
-		if (!(deciders & DECIDER_DISK))
-			config_check_quorum_device(config, report);
-		config_check_surroundings(config, 0, report);
-		config_advice(config, report); /* last: it must not take the place of an error */
-		for (size_t i = 0; i < report->n; i++)
-			(void)fprintf(out, "%c %u %s\n", report->problem[i].warning ? 'w' : 'e',
-				      report->problem[i].line, report->problem[i].text);
-	}
+	if (config_take_text(text, &config, report) < 0)
+		return strdup(""); /* the agent would not have had it kept */
+	if (past)
+		check_return(config, past, report);
+	try_deciders(config, deciders, report);
+	if (!(deciders & DECIDER_DISK))
+		config_check_quorum_device(config, report);
+	config_check_surroundings(config, 0, report);
+	config_check(config, report); /* last: warnings must not take the place of an error */
+	config_report_sort(report);
 	(void)config_free(config);
-	return fclose(out) == 0 ? found : NULL;
+	return config_report_to_lines(report);
 }
 
 static int keep_and_look(char *const *args, const char *text, const struct past *past)
@@ -385,6 +393,18 @@ static int fetch_all(struct ctl_client *client, const char *hash, FILE *out)
 	return r;
 }
 
+static int answer_checked(const char *text, size_t n)
+{
+	static struct config_report report;
+	struct config *config = NULL;
+	char why[CONFIG_BRIEF_SIZE];
+
+	if (config_load_text("the new file", text, &config, &report) < 0)
+		return fail("%s", config_report_brief(&report, why));
+	(void)config_free(config);
+	return answer(text, n) < 0 ? fail("no memory") : 0;
+}
+
 static int fetch(char *const *args, char *)
 {
 	_cleanup_(cleanup_client) struct ctl_client *client = NULL;
@@ -406,7 +426,7 @@ static int fetch(char *const *args, char *)
 		return fail("%s does not have it (%s)", args[1], ctl_client_error(client));
 	if (r < 0)
 		return fail("%s: %s", args[1], strerror(-r));
-	return answer(text, size) < 0 ? fail("no memory") : 0;
+	return answer_checked(text, size);
 }
 
 /* ---- the command line ---- */
@@ -417,11 +437,11 @@ int files_main(int argc, char **argv)
 		const char *verb;
 		size_t n;
 		int (*run)(char *const *args, char *text);
-	} verbs[] = {{"keep", 2, keep},		 {"forget", 1, forget},
-		     {"install", 5, install},	 {"hash", 1, hash_file},
-		     {"fetch", 3, fetch},	 {"missing", 0, find_missing},
-		     {"change", 5, change},	 {"warnings", 2, find_warnings},
-		     {"keep", 3, keep_of_people}};
+	} verbs[] = {{"keep", 2, keep},		  {"forget", 1, forget},
+		     {"install", 5, install},	  {"hash", 1, hash_file},
+		     {"fetch", 3, fetch},	  {"missing", 0, find_missing},
+		     {"change", 5, change},	  {"warnings", 2, find_warnings},
+		     {"keep", 3, keep_of_people}, {"check", 0, check}};
 	_cleanup_free_ char *text = NULL;
 	size_t n;
 

@@ -93,17 +93,24 @@ int agent_cleanup(const char *config_path)
 	_cleanup_free_ char *text = NULL;
 	struct config *config = NULL;
 	struct net *net = NULL;
+	bool unchecked;
 	int loaded, r;
 
 	if (!report)
 		return -ENOMEM;
-	loaded = agent_load_config(config_path, &config, report, &text);
+	loaded = agent_load_config(config_path, true, &config, report, &text);
+	/* Without holdfast-once no next agent starts, but the addresses have to go. */
+	unchecked = loaded == -ENOEXEC;
+	if (unchecked && !config) {
+		free(TAKE_PTR(text));
+		loaded = agent_load_config(config_path, false, &config, report, &text);
+	}
 	if (agent_answers(config ? config->socket_path : CTL_SOCKET_PATH)) {
 		log_err("holdfastd is running on this node and manages its floating IPs itself");
 		(void)config_free(config);
 		return -EBUSY;
 	}
-	if (config && resume_is_due(config->run_directory)) {
+	if (config && !unchecked && resume_is_due(config->run_directory)) {
 		log_notice("the floating IPs stay until the next holdfastd takes them over");
 		(void)config_free(config);
 		return 0;

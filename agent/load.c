@@ -2,7 +2,7 @@
 #include "agent/load.h"
 
 #include "agent/files/files.h"
-#include "include/advice.h"
+#include "include/config_take.h"
 #include "include/config_key.h"
 #include "util/file.h"
 #include "util/log.h"
@@ -35,10 +35,18 @@ int agent_exit_code(int error)
 	}
 }
 
+static int take(const char *path, const char *text, bool check, struct config **ret,
+		struct config_report *report)
+{
+	int r = check ? files_check_now(path, text, report) : 0;
+
+	return r < 0 ? r : config_take_text(text, ret, report);
+}
+
 /* Joins in what agents wrote last. A file that people have put there without that part, or with an
  * old one, must not take it back: the rows of volumes would be lost. */
-static int join_managed(const char *path, struct config **config, struct config_report *report,
-			char **text)
+static int join_managed(const char *path, bool check, struct config **config,
+			struct config_report *report, char **text)
 {
 	_cleanup_free_ char *managed = NULL, *joined = NULL;
 	struct config *whole = NULL;
@@ -53,7 +61,7 @@ static int join_managed(const char *path, struct config **config, struct config_
 	if (!joined || strcmp(joined, *text) == 0)
 		return joined ? 0 : -ENOMEM;
 	log_notice("%s lacks what Holdfast wrote there last, which is taken from %s", path, file);
-	r = config_take_text(path, joined, NULL, &whole, report);
+	r = take(path, joined, check, &whole, report);
 	if (r < 0)
 		return r;
 	(void)config_free(*config);
@@ -63,13 +71,17 @@ static int join_managed(const char *path, struct config **config, struct config_
 	return 0;
 }
 
-int agent_load_config(const char *path, struct config **ret, struct config_report *report,
-		      char **ret_text)
+int agent_load_config(const char *path, bool check, struct config **ret,
+		      struct config_report *report, char **ret_text)
 {
-	int r = config_take_file(path, ret, report, ret_text);
+	int r = config_text_load(path, ret_text, &(mode_t){0}, report);
 
 	if (r >= 0)
-		r = join_managed(path, ret, report, ret_text);
+		r = take(path, *ret_text, check, ret, report);
+	if (r >= 0)
+		r = join_managed(path, check, ret, report, ret_text);
+	if (r == -ENOEXEC)
+		return r;
 	if (r < 0) /* holdfast-work logs the warnings of one that is used */
 		config_report_log(report, path);
 	if (r == -ENOENT)

@@ -24,8 +24,9 @@ enum agent_exit {
 /* For an error of agent_new(), agent_cleanup() or the below. */
 int agent_exit_code(int error);
 
-/* *ret_text: as it was read, allocated. -errno; -EINVAL: it has errors. */
-_must_check_ int agent_load_config(const char *path, struct config **ret,
+/* *ret_text: as it was read, allocated. -errno; -EINVAL: it has errors; -ENOEXEC: it could not be
+ * checked. Without `check` only single values are: no agent may run by such a configuration. */
+_must_check_ int agent_load_config(const char *path, bool check, struct config **ret,
 				   struct config_report *report, char **ret_text);
 _must_check_ int agent_load_keys(const char *path, struct hb_keys *ret);
 

@@ -19,6 +19,7 @@
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -243,6 +244,7 @@ int main(int argc, char **argv)
 	struct arguments a = {.agent.config_path = CONFIG_PATH, .argv = argv};
 
 	log_set_name("holdfastd");
+	(void)signal(SIGCHLD, SIG_DFL); /* if it were ignored, no child could be waited for */
 	if (file_open_standard() < 0)
 		return AGENT_EXIT_FAILURE;
 	/* The agent must not look for a program, since a disk may hang: this child of it does. */

@@ -4,8 +4,10 @@
 #include "agent/load.h"
 #include "agent/once.h"
 #include "agent/resume.h"
+#include "include/config_take.h"
 #include "include/store.h"
 
+#include "util/file.h"
 #include "util/log.h"
 #include "util/parse.h"
 
@@ -57,7 +59,8 @@ static int work(const char *config_path, const struct state_reset_options *known
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
 	struct config *config = NULL;
-	int r = report ? agent_load_config(config_path, &config, report, &text) : -ENOMEM, code;
+	int r = report ? agent_load_config(config_path, true, &config, report, &text) : -ENOMEM,
+	    code;
 
 	if (r < 0)
 		return agent_exit_code(r);
@@ -65,6 +68,24 @@ static int work(const char *config_path, const struct state_reset_options *known
 		     : agent_exit_code(agent_hand_over(config->run_directory, config->hash));
 	(void)config_free(config);
 	return code;
+}
+
+static int check(const char *name)
+{
+	static struct config_report report;
+	_cleanup_free_ char *text = NULL, *lines = NULL;
+	struct config *config = NULL;
+	size_t n;
+	int r;
+
+	if (file_read_all(STDIN_FILENO, 2 * CONFIG_FILE_MAX + 2, &text, &n) < 0)
+		return AGENT_EXIT_FAILURE;
+	r = config_load_text(name, text, &config, &report);
+	(void)config_free(config);
+	lines = r < 0 ? config_report_to_lines(&report) : NULL;
+	if (lines)
+		(void)fputs(lines, stdout);
+	return agent_exit_code(r);
 }
 
 int main(int argc, char **argv)
@@ -76,6 +97,8 @@ int main(int argc, char **argv)
 	log_set_name("holdfastd");
 	if (strcmp(option, "--script") == 0)
 		return script_main(argc - 1, argv + 1);
+	if (argc == 3 && strcmp(option, "--check") == 0)
+		return check(argv[2]);
 	(void)snprintf(form, sizeof form, ONCE_FORM, resume_form());
 	if (argc > CONFIG && strcmp(argv[FORM], form) != 0) {
 		log_err(ONCE_PROGRAM " is of another version than holdfastd, and changes nothing. "

@@ -3,8 +3,8 @@
 #define HF_AGENT_ONCE_H
 
 /*
- * What holdfastd is told to do once, and no running agent needs, is done by another program, which
- * takes the place of that process:
+ * What holdfastd does once, and no running agent needs, is done by another program
+ * (docs/decisions/024-once.md). It takes the place of a process of holdfastd:
  *
  *   holdfast-once --hand-over FORM CONFIG
  *   holdfast-once --reset-state FORM CONFIG EPOCH INCARNATION LEASE
@@ -12,7 +12,9 @@
  *
  * FORM is resume_form() of that holdfastd: the program judges in its name whether it could go on.
  * An agent that was not handed over yet starts scripts by a newer program, so the arguments of
- * --script must stay as they are.
+ * --script must stay as they are. So must those by which an agent that starts has its text checked:
+ *
+ *   holdfast-once --check NAME        the text is its input, config_report_to_lines() its output
  */
 
 #include <inttypes.h>

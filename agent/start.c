@@ -74,7 +74,8 @@ static int read_config(struct agent *agent)
 
 	if (!report)
 		return -ENOMEM;
-	r = agent_load_config(agent->options->config_path, &agent->host.config, report, &text);
+	r = agent_load_config(agent->options->config_path, true, &agent->host.config, report,
+			      &text);
 	if (r < 0)
 		return r;
 	r = find_self(agent);

@@ -1,11 +1,63 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What can work as it is written, but is hardly what was meant. Nothing here is an error. */
-#include "include/advice.h"
-
+/* What can work as it is written, but is hardly what was meant; and what an unknown key may have
+ * been meant for. Nothing here finds an error. */
 #include "config/internal.h"
+#include "util/distance.h"
 #include "util/parse.h"
 
 #include <string.h>
+
+/* ---- keys that nobody knows ---- */
+
+/* How far a name is from that of a key; 0: it has a word more in front, or more letters behind. */
+static size_t key_distance(const char *name, const char *key)
+{
+	size_t n = strlen(name), whole = strlen(key);
+
+	if (whole > n + 1 && key[whole - n - 1] == '_' && strcmp(key + whole - n, name) == 0)
+		return 0;
+	return n > 3 && strncmp(key, name, n) == 0 ? 1 : 1 + edit_distance(name, key);
+}
+
+/* Where else there is a key of this name, best with the same kind of objects. */
+static bool find_elsewhere(enum config_section section, const char *name, struct config_keys *ret)
+{
+	struct config_keys keys;
+	bool found = false;
+
+	for (size_t i = 0; config_keys_at(i, &keys); i++)
+		for (const struct config_key *key = keys.keys; key->name; key++)
+			if (strcmp(key->name, name) == 0 && keys.section < CONFIG_MANAGED &&
+			    (!found || ret->section == CONFIG_FILE ||
+			     (keys.section == section && ret->section != section))) {
+				*ret = keys;
+				found = true;
+			}
+	return found;
+}
+
+void config_guess_key(enum config_section section, const void *object, const char *name,
+		      char ret[CONFIG_ADVICE_SIZE])
+{
+	const struct config_key *best = NULL;
+	size_t least = strlen(name) / 3 + 3;
+	struct config_keys other;
+
+	for (const struct config_key *key = NULL; (key = config_key_next(section, object, key));)
+		if (key_distance(name, key->name) < least) {
+			best = key;
+			least = key_distance(name, key->name);
+		}
+	/* the same name elsewhere tells more than one that is only like it */
+	if ((!best || least > 0) && find_elsewhere(section, name, &other))
+		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "This key belongs to %s%s%s%s", other.place,
+			       other.type ? " of type \"" : "", other.type ? other.type : "",
+			       other.type ? "\"" : "");
+	else if (best)
+		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "Did you mean \"%s\"?", best->name);
+	else
+		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "All keys are listed in holdfast.conf(5)");
+}
 
 /* ---- single values ---- */
 
@@ -321,7 +373,7 @@ static void check_sites(const struct config *config, struct config_report *repor
 
 /* ---- all of it ---- */
 
-static void advise(const struct config *config, unsigned int parts, struct config_report *report)
+void config_advise(const struct config *config, unsigned int parts, struct config_report *report)
 {
 	if (parts & CHECK_CLUSTER)
 		check_margin(config, report);
@@ -343,22 +395,4 @@ static void advise(const struct config *config, unsigned int parts, struct confi
 	for (uint8_t i = 0; i < config->n_exclusions; i++)
 		check_exclusion(config, &config->exclusions[i], report);
 	check_spread(config, report);
-}
-
-void config_advice(const struct config *config, struct config_report *report)
-{
-	advise(config, CHECK_ALL, report);
-	config_report_sort(report);
-}
-
-void config_check(const struct config *config, struct config_report *report)
-{
-	config_check_parts(config, CHECK_ALL, report);
-	advise(config, CHECK_ALL, report);
-}
-
-int config_load_text(const char *name, const char *text, struct config **ret,
-		     struct config_report *report)
-{
-	return config_take_text(name, text, advise, ret, report);
 }

@@ -71,22 +71,6 @@ bool config_fence_tie(const struct config *config)
 	return true;
 }
 
-bool config_tie_possible(const struct config *config)
-{
-	bool sum[NODES_MAX * 100 + 1] = {true};
-	uint32_t total = 0;
-
-	for (uint8_t i = 0; i < config->n_nodes; i++) {
-		uint32_t votes = config->nodes[i].votes;
-
-		for (uint32_t s = total + 1; votes && s-- > 0;)
-			if (sum[s])
-				sum[s + votes] = true;
-		total += votes;
-	}
-	return total && total % 2 == 0 && sum[total / 2];
-}
-
 uint64_t config_fence_level_us(const struct config *config, uint8_t node, uint8_t level)
 {
 	const struct fence_level_config *l;

@@ -3,6 +3,7 @@
 #include "config/change.h"
 #include "include/deciders.h"
 #include "include/volume.h"
+#include "util/parse.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -273,6 +274,26 @@ void config_check_storage(const struct config *from, const struct config *to, ui
 }
 
 /* ---- each node's own business ---- */
+
+void config_check_own_watchdog(const struct config *config, const struct config *own,
+			       struct config_report *report)
+{
+	uint64_t least = config_watchdog_margin_us(config, &own->watchdog);
+	char is[DURATION_STRLEN], must[DURATION_STRLEN];
+
+	if (config->timing.lease_margin_us < least)
+		config_report_error(
+			report, config_key_line(config, "lease_margin"),
+			"cluster: lease_margin = \"%s\" must be at least \"%s\" for the watchdog "
+			"that this node has in its own file",
+			format_duration(is, config->timing.lease_margin_us),
+			format_duration(must, least));
+	else if (!own->watchdog.device && config_relies_on_watchdogs(config))
+		config_report_error(
+			report, 0,
+			"groups need a watchdog, but this node has none. Set watchdog in agent in "
+			"the file of this node, restart holdfastd, and try again");
+}
 
 static int keep_field(const struct config_key *key, struct config *config, const struct config *own)
 {

@@ -5,9 +5,11 @@
 
 #include "include/resource.h"
 #include "util/address.h"
+#include "util/conftext.h"
 #include "util/parse.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -119,16 +121,6 @@ static void config_check_waits(const struct config *config, struct config_report
 
 /* ---- whether monitors can do what they are there for ---- */
 
-static bool group_allows(const struct group_config *group, unsigned int node)
-{
-	for (uint8_t i = 0; i < group->n_nodes; i++)
-		if (group->nodes[i] == node)
-			return true;
-	return false;
-}
-
-/* ---- nodes ---- */
-
 static void check_places(const struct config *config, const struct monitor_config *monitor,
 			 struct config_report *report)
 {
@@ -138,7 +130,7 @@ static void check_places(const struct config *config, const struct monitor_confi
 	if (index == UINT16_MAX)
 		return;
 	node_mask_for_each (node, monitor->nodes) {
-		if (group_allows(&config->groups[index], node))
+		if (node_mask_has(nodes_of(&config->groups[index]), node))
 			continue;
 		config_error(report, CONFIG_MONITOR, monitor,
 			     "node \"%s\" cannot run group \"%s\", which is monitored. Remove the "
@@ -231,6 +223,22 @@ static void config_check_monitors(const struct config *config, struct config_rep
 }
 
 /* ---- whether a quorum disk has anything to decide (docs/disk.md) ---- */
+
+bool config_tie_possible(const struct config *config)
+{
+	bool sum[NODES_MAX * 100 + 1] = {true};
+	uint32_t total = 0;
+
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		uint32_t votes = config->nodes[i].votes;
+
+		for (uint32_t s = total + 1; votes && s-- > 0;)
+			if (sum[s])
+				sum[s + votes] = true;
+		total += votes;
+	}
+	return total && total % 2 == 0 && sum[total / 2];
+}
 
 static void check_halves(const struct config *config, struct config_report *report)
 {
@@ -563,13 +571,30 @@ static void check_access_groups(const struct config *config, struct config_repor
 				admin, keys[i]);
 }
 
+/* ---- all of it ---- */
+
+void config_check_fields(const struct config *config, enum config_section section,
+			 config_field_check *check, struct config_report *report)
+{
+	const void *object;
+
+	for (size_t i = 0; (object = config_object(config, section, i)); i++)
+		for (const struct config_key *key = NULL;
+		     (key = config_key_next(section, object, key));) {
+			struct config_slot slot = config_slot(config, section, key, object);
+
+			if (key->type)
+				check(&slot, report);
+		}
+}
+
 static void check_field(const struct config_slot *slot, struct config_report *report)
 {
 	if (slot->key->type->check)
 		slot->key->type->check(slot, report);
 }
 
-void config_check_parts(const struct config *config, unsigned int parts,
+static void check_parts(const struct config *config, unsigned int parts,
 			struct config_report *report)
 {
 	if (parts & CHECK_CLUSTER) {
@@ -610,4 +635,29 @@ void config_check_parts(const struct config *config, unsigned int parts,
 			config->resources[i].type->check(config, i, report);
 	config_check_mounts(config, report);
 	config_check_waits(config, report);
+}
+
+static void check_and_advise(const struct config *config, unsigned int parts,
+			     struct config_report *report)
+{
+	check_parts(config, parts, report);
+	config_advise(config, parts, report);
+}
+
+void config_check(const struct config *config, struct config_report *report)
+{
+	check_and_advise(config, CHECK_ALL, report);
+}
+
+int config_load_text(const char *name, const char *text, struct config **ret,
+		     struct config_report *report)
+{
+	static const struct config_checker checker = {config_guess_key, check_and_advise};
+	struct conftext_problem problem;
+
+	memset(report, 0, sizeof *report);
+	if (conftext_check(name, text, CONFIG_FILE_MAX, &problem) >= 0)
+		return config_make(text, &checker, ret, report);
+	config_report_error(report, problem.line, "%s", problem.why);
+	return -EINVAL;
 }

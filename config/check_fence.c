@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Whether the fencing that is configured can prove what takeovers wait for (docs/fencing.md). */
 #include "config/internal.h"
-#include "util/parse.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 /* Whether another node may be asked to take over what this one holds. */
@@ -17,6 +15,17 @@ static bool has_heirs(const struct config *config, uint8_t node)
 }
 
 /* ---- devices ---- */
+
+/* The value of a parameter that is no secret; NULL: not set. */
+static const char *parameter_of(const struct fence_device_config *device, const char *name)
+{
+	size_t n = strlen(name);
+
+	for (size_t i = 0; device->parameters && device->parameters[i]; i++)
+		if (strncmp(device->parameters[i], name, n) == 0 && device->parameters[i][n] == '=')
+			return device->parameters[i] + n + 1;
+	return NULL;
+}
 
 static bool is_by(const struct fence_device_config *device, const char *agent)
 {
@@ -33,9 +42,8 @@ static void check_power(const struct fence_device_config *device, struct config_
 		config_error(report, CONFIG_DEVICE, device,
 			     "fence_aws_vpc_net cuts off only the network, which never proves that "
 			     "a node is off. Use fence_aws");
-	else if (is_by(device, "fence_azure_arm") &&
-		 (config_fence_parameter(device, "network_fencing") ||
-		  config_fence_parameter(device, "network-fencing")))
+	else if (is_by(device, "fence_azure_arm") && (parameter_of(device, "network_fencing") ||
+						      parameter_of(device, "network-fencing")))
 		config_error(report, CONFIG_DEVICE, device,
 			     "network_fencing cuts off only the network, which never proves that a "
 			     "node is off. Without that key fence_azure_arm switches the power");
@@ -46,7 +54,7 @@ static void check_reservations(const struct config *config,
 			       const struct fence_device_config *device,
 			       struct config_report *report)
 {
-	const char *name = config_fence_parameter(device, "cluster");
+	const char *name = parameter_of(device, "cluster");
 
 	if (is_by(device, "fence_holdfast_scsi") && name && strcmp(name, config->cluster_name) != 0)
 		config_error(report, CONFIG_DEVICE, device,
@@ -75,7 +83,7 @@ static const char *first_of(const struct fence_device_config *device, const char
 	const char *value = NULL;
 
 	for (size_t i = 0; !value && names[i]; i++)
-		value = config_fence_parameter(device, names[i]);
+		value = parameter_of(device, names[i]);
 	return value;
 }
 
@@ -189,47 +197,4 @@ void config_check_fencing(const struct config *config, struct config_report *rep
 			compare_fencing(config, &config->nodes[a], &config->nodes[b], report);
 	if (config->takeover == TAKEOVER_FENCE)
 		check_levels_there(config, report);
-}
-
-void config_check_own_watchdog(const struct config *config, const struct config *own,
-			       struct config_report *report)
-{
-	uint64_t least = config_watchdog_margin_us(config, &own->watchdog);
-	char is[DURATION_STRLEN], must[DURATION_STRLEN];
-
-	if (config->timing.lease_margin_us < least)
-		config_report_error(
-			report, config_key_line(config, "lease_margin"),
-			"cluster: lease_margin = \"%s\" must be at least \"%s\" for the watchdog "
-			"that this node has in its own file",
-			format_duration(is, config->timing.lease_margin_us),
-			format_duration(must, least));
-	else if (!own->watchdog.device && config_relies_on_watchdogs(config))
-		config_report_error(
-			report, 0,
-			"groups need a watchdog, but this node has none. Set watchdog in agent in "
-			"the file of this node, restart holdfastd, and try again");
-}
-
-void config_check_watchdog(const struct config *config, struct config_report *report)
-{
-	uint64_t least = config_watchdog_margin_us(config, &config->watchdog);
-	char is[DURATION_STRLEN], must[DURATION_STRLEN], timeout[DURATION_STRLEN];
-	unsigned int line = config_key_line(config, "lease_margin");
-
-	if (!config->watchdog.device)
-		return;
-	if (config->watchdog.timeout_us % USEC_PER_SEC)
-		config_report_error(report, config->watchdog.line,
-				    "watchdog: timeout = \"%s\" must be a whole number of seconds",
-				    format_duration(timeout, config->watchdog.timeout_us));
-	if (config->timing.lease_margin_us < least)
-		config_report_error(
-			report, line ? line : config->watchdog.line,
-			"cluster: lease_margin = \"%s\" is too short: groups could start elsewhere "
-			"before the watchdog has reset a node that hangs. Set lease_margin = "
-			"\"%s\" on all nodes, or the timeout of the watchdog (\"%s\") lower",
-			format_duration(is, config->timing.lease_margin_us),
-			format_duration(must, least),
-			format_duration(timeout, config->watchdog.timeout_us));
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Loading of a configuration from beginning to end. */
 #include "config/internal.h"
-#include "include/advice.h"
+#include "include/config_take.h"
 
 #include <errno.h>
 #include <string.h>
@@ -46,8 +46,8 @@ static void config_freep(struct config **config)
 
 /* ---- loading ---- */
 
-int config_take_text(const char *name, const char *text, config_adviser *advise,
-		     struct config **ret, struct config_report *report)
+int config_make(const char *text, const struct config_checker *checker, struct config **ret,
+		struct config_report *report)
 {
 	_cleanup_(config_freep) struct config *config = calloc(1, sizeof *config);
 	unsigned int parts = 0;
@@ -58,7 +58,7 @@ int config_take_text(const char *name, const char *text, config_adviser *advise,
 		config_report_error(report, 0, "out of memory");
 		return -ENOMEM;
 	}
-	if (config_parse(name, text, config, report, &parts) < 0)
+	if (config_parse(text, checker, config, report, &parts) < 0)
 		return -EINVAL;
 	if (config->timing.detection_us == 0)
 		config->timing.detection_us = config_usual_detection_us(config);
@@ -66,9 +66,8 @@ int config_take_text(const char *name, const char *text, config_adviser *advise,
 	least = config_watchdog_margin_us(config, &config->watchdog);
 	if (config_key_line(config, "lease_margin") == 0 && config->timing.lease_margin_us < least)
 		config->timing.lease_margin_us = least;
-	config_check_parts(config, parts, report);
-	if (advise)
-		advise(config, parts, report);
+	if (checker)
+		checker->check(config, parts, report);
 	if (report->errors == 0 && config_fill_hashes(config) < 0)
 		config_report_error(report, 0, "out of memory");
 	config_report_sort(report);
@@ -78,17 +77,7 @@ int config_take_text(const char *name, const char *text, config_adviser *advise,
 	return 0;
 }
 
-int config_take_file(const char *path, struct config **ret, struct config_report *report,
-		     char **ret_text)
+int config_take_text(const char *text, struct config **ret, struct config_report *report)
 {
-	_cleanup_free_ char *text = NULL;
-	int r;
-
-	memset(report, 0, sizeof *report);
-	r = config_text_load(path, &text, &(mode_t){0}, report);
-	if (r >= 0)
-		r = config_take_text(path, text, NULL, ret, report);
-	if (r >= 0)
-		*ret_text = TAKE_PTR(text);
-	return r;
+	return config_make(text, NULL, ret, report);
 }

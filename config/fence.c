@@ -23,16 +23,6 @@ static int parse_agent(const struct config_slot *slot, const char *text, struct 
 	return config_set_text(slot, text);
 }
 
-const char *config_fence_parameter(const struct fence_device_config *device, const char *name)
-{
-	size_t n = strlen(name);
-
-	for (size_t i = 0; device->parameters && device->parameters[i]; i++)
-		if (strncmp(device->parameters[i], name, n) == 0 && device->parameters[i][n] == '=')
-			return device->parameters[i] + n + 1;
-	return NULL;
-}
-
 /* ---- "device" or "device:plug" ---- */
 
 static int find_device(const struct config *config, const char *text, struct config_why *why)

@@ -5,7 +5,7 @@
 /*
  * Shared by the files of the configuration only. The way of a text: util/conftext.h (traps of the
  * library) -> libconfig -> parse (by the tables of keys; order of resources) -> derive -> check ->
- * print -> hash.
+ * print -> hash. holdfastd leaves out the first step and the check (include/config_take.h).
  */
 
 #include "include/config.h"
@@ -15,6 +15,8 @@
 #define CONFIG_DRIFT_PPM    1000
 #define CONFIG_LATE_PERCENT 80
 #define CONFIG_FLAP_LIMIT   3
+#define CONFIG_INTERVAL_MIN MS(10)
+#define CONFIG_INTERVAL_MAX SECONDS(60)
 #define CONFIG_DURATION_MAX (24 * 3600 * USEC_PER_SEC)
 
 /* ---- values ---- */
@@ -27,8 +29,6 @@ void config_print_field(struct config_slot *slot);
 bool config_names_secret(const char *name, size_t n);
 /* Whether a value has one in it, as in "user=a,password=b" or "http://a:b@host/". */
 bool config_secret_within(const char *text);
-/* The value of a parameter that is no secret; NULL: not set. */
-const char *config_fence_parameter(const struct fence_device_config *device, const char *name);
 
 extern const struct config_type config_type_name, config_type_comment, config_type_socket,
 	config_type_links, config_type_cuts, config_type_takeover, config_type_kernel_support,
@@ -88,17 +88,29 @@ struct config_slot config_slot(const struct config *config, enum config_section 
 unsigned int config_key_line(const struct config *config, const char *name);
 /* What to say about a key that the object does not have. */
 #define CONFIG_ADVICE_SIZE 100
-void config_advise(enum config_section section, const void *object, const char *name,
-		   char ret[CONFIG_ADVICE_SIZE]);
+typedef void config_key_guess(enum config_section section, const void *object, const char *name,
+			      char ret[CONFIG_ADVICE_SIZE]);
+config_key_guess config_guess_key;
 void config_print_key(const struct config_printer *printer, const struct config_key *key,
 		      const void *object, int depth);
 
 /* ---- steps ---- */
 
+/* What is done only for a text that nobody has checked yet. */
+struct config_checker {
+	config_key_guess *guess_key;
+	/* `parts`: those of the configuration that could be read. */
+	void (*check)(const struct config *config, unsigned int parts,
+		      struct config_report *report);
+};
+/* All steps from libconfig on. `checker` NULL: without one. As config_load_text(). */
+_must_check_ int config_make(const char *text, const struct config_checker *checker,
+			     struct config **ret, struct config_report *report);
 /* 0 if a configuration could be made out of the text, be it with errors in `report`. *ret_parts
- * are the parts of config_check_parts() that the errors leave something to say about. */
-_must_check_ int config_parse(const char *name, const char *text, struct config *config,
-			      struct config_report *report, unsigned int *ret_parts);
+ * are the parts (CHECK_...) that the errors leave something to say about. */
+_must_check_ int config_parse(const char *text, const struct config_checker *checker,
+			      struct config *config, struct config_report *report,
+			      unsigned int *ret_parts);
 /* Whether objects wait for each other in a circle, by a key that lists others of their section; one
  * such circle is reported. */
 bool config_check_circle(const struct config *config, enum config_section section, const char *key,
@@ -119,19 +131,26 @@ _must_check_ int config_fill_hashes(struct config *config);
 #define CHECK_GROUPS   4u
 #define CHECK_MONITORS 8u
 #define CHECK_ALL      15u
-void config_check_parts(const struct config *config, unsigned int parts,
-			struct config_report *report);
+void config_advise(const struct config *config, unsigned int parts, struct config_report *report);
 void config_check_timing(const struct config *config, struct config_report *report);
-/* What groups ask of each other. */
+
+/* By resource: where it mounts something; NULL: nowhere. */
+struct config_mounts {
+	char *path[RESOURCES_MAX];
+};
+struct config_mounts *config_find_mounts(const struct config *config);
+void config_free_mounts(struct config_mounts **m);
+bool config_is_inside(const char *path, const char *outer);
 /* Makes resources depend on those on whose file systems they are. */
 void config_order_mounts(struct config *config, struct config_report *report);
 void config_check_mounts(const struct config *config, struct config_report *report);
+
 /* With devices, levels and delays; needs groups. */
 void config_check_fencing(const struct config *config, struct config_report *report);
 void config_check_watchdog(const struct config *config, struct config_report *report);
-/* Volumes, and the resources that use them; needs groups. */
 void config_check_sites(const struct config *config, struct config_report *report);
 void config_site_to_core(const struct config *config, struct core_config *ret);
+/* Volumes, and the resources that use them; needs groups. */
 void config_check_volumes(const struct config *config, struct config_report *report);
 /* Calls `check` for each value of each object. */
 typedef void config_field_check(const struct config_slot *slot, struct config_report *report);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Questions to the tables of keys: those of a section, and those of a type. */
 #include "config/internal.h"
-#include "util/distance.h"
 #include "include/resource.h"
 
 #include <assert.h>
@@ -108,21 +107,6 @@ struct config_slot config_slot(const struct config *config, enum config_section 
 				    .field = config_field(key, at)};
 }
 
-void config_check_fields(const struct config *config, enum config_section section,
-			 config_field_check *check, struct config_report *report)
-{
-	const void *object;
-
-	for (size_t i = 0; (object = config_object(config, section, i)); i++)
-		for (const struct config_key *key = NULL;
-		     (key = config_key_next(section, object, key));) {
-			struct config_slot slot = config_slot(config, section, key, object);
-
-			if (key->type)
-				check(&slot, report);
-		}
-}
-
 unsigned int config_key_line(const struct config *config, const char *name)
 {
 	const struct config_key *key = config_key_find(CONFIG_CLUSTER, config, name);
@@ -130,58 +114,6 @@ unsigned int config_key_line(const struct config *config, const char *name)
 
 	assert(key && i < CONFIG_CLUSTER_KEYS_MAX);
 	return config->key_line[i];
-}
-
-/* ---- keys that nobody knows ---- */
-
-/* How far a name is from that of a key; 0: it has a word more in front, or more letters behind. */
-static size_t distance(const char *name, const char *key)
-{
-	size_t n = strlen(name), whole = strlen(key);
-
-	if (whole > n + 1 && key[whole - n - 1] == '_' && strcmp(key + whole - n, name) == 0)
-		return 0;
-	return n > 3 && strncmp(key, name, n) == 0 ? 1 : 1 + edit_distance(name, key);
-}
-
-/* Where else there is a key of this name, best with the same kind of objects. */
-static bool find_elsewhere(enum config_section section, const char *name, struct config_keys *ret)
-{
-	struct config_keys keys;
-	bool found = false;
-
-	for (size_t i = 0; config_keys_at(i, &keys); i++)
-		for (const struct config_key *key = keys.keys; key->name; key++)
-			if (strcmp(key->name, name) == 0 && keys.section < CONFIG_MANAGED &&
-			    (!found || ret->section == CONFIG_FILE ||
-			     (keys.section == section && ret->section != section))) {
-				*ret = keys;
-				found = true;
-			}
-	return found;
-}
-
-void config_advise(enum config_section section, const void *object, const char *name,
-		   char ret[CONFIG_ADVICE_SIZE])
-{
-	const struct config_key *best = NULL;
-	size_t least = strlen(name) / 3 + 3;
-	struct config_keys other;
-
-	for (const struct config_key *key = NULL; (key = config_key_next(section, object, key));)
-		if (distance(name, key->name) < least) {
-			best = key;
-			least = distance(name, key->name);
-		}
-	/* the same name elsewhere tells more than one that is only like it */
-	if ((!best || least > 0) && find_elsewhere(section, name, &other))
-		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "This key belongs to %s%s%s%s", other.place,
-			       other.type ? " of type \"" : "", other.type ? other.type : "",
-			       other.type ? "\"" : "");
-	else if (best)
-		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "Did you mean \"%s\"?", best->name);
-	else
-		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "All keys are listed in holdfast.conf(5)");
 }
 
 /* ---- the key `type` ---- */

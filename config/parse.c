@@ -26,6 +26,7 @@ struct object {
 struct parser {
 	struct config *config;
 	struct config_report *report;
+	const struct config_checker *checker; /* NULL: there is none */
 	size_t n, n_read;
 	struct object objects[OBJECTS_MAX];
 };
@@ -79,9 +80,10 @@ static void report_unknown(struct parser *parser, const struct object *object,
 			   const config_setting_t *setting)
 {
 	const char *name = config_setting_name(setting);
-	char advice[CONFIG_ADVICE_SIZE];
+	char advice[CONFIG_ADVICE_SIZE] = "";
 
-	config_advise(object->section, object->into, name, advice);
+	if (parser->checker)
+		parser->checker->guess_key(object->section, object->into, name, advice);
 	config_report_error(parser->report, line_of(setting), "%s: unknown key \"%.40s\". %s",
 			    object->label, name, advice);
 }
@@ -387,7 +389,7 @@ static unsigned int read_file(struct parser *parser, const config_setting_t *roo
 	return good;
 }
 
-int config_parse(const char *name, const char *text, struct config *config,
+int config_parse(const char *text, const struct config_checker *checker, struct config *config,
 		 struct config_report *report, unsigned int *ret_parts)
 {
 	_cleanup_free_ struct parser *parser = calloc(1, sizeof *parser);
@@ -400,7 +402,8 @@ int config_parse(const char *name, const char *text, struct config *config,
 	}
 	parser->config = config;
 	parser->report = report;
-	r = config_read_tree(name, text, &tree, report);
+	parser->checker = checker;
+	r = config_read_tree(text, &tree, report);
 	if (r < 0)
 		return r;
 	config_add_own_groups(config_root_setting(&tree));

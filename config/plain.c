@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Files that have keys only, such as holdfast-rest.conf. */
 #include "config/read.h"
+#include "util/conftext.h"
 
 #include <errno.h>
 #include <string.h>
@@ -51,9 +52,14 @@ static void read_plain(const struct config_plain *plain, const config_setting_t 
 int config_plain_read(const struct config_plain *plain, const char *name, const char *text,
 		      void *object, struct config_report *report)
 {
+	struct conftext_problem problem;
 	config_t tree;
-	int r = config_read_tree(name, text, &tree, report);
+	int r = conftext_check(name, text, CONFIG_FILE_MAX, &problem);
 
+	if (r < 0)
+		config_report_error(report, problem.line, "%s", problem.why);
+	else
+		r = config_read_tree(text, &tree, report);
 	if (r < 0)
 		return r;
 	read_plain(plain, config_root_setting(&tree), object, report);

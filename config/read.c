@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "config/read.h"
 
-#include "util/conftext.h"
 #include "util/file.h"
 
 #include <assert.h>
@@ -56,17 +55,11 @@ static void report_syntax(const char *text, const config_t *tree, struct config_
 			    n ? "" : "the end of the file (is a bracket or ';' missing?)");
 }
 
-int config_read_tree(const char *name, const char *text, config_t *ret,
-		     struct config_report *report)
+int config_read_tree(const char *text, config_t *ret, struct config_report *report)
 {
 	bool ended = text[0] && text[strlen(text) - 1] == '\n';
 	_cleanup_free_ char *lines = NULL;
-	struct conftext_problem problem;
 
-	if (conftext_check(name, text, CONFIG_FILE_MAX, &problem) < 0) {
-		config_report_error(report, problem.line, "%s", problem.why);
-		return -EINVAL;
-	}
 	/* The library takes a comment without a line end for a syntax error. */
 	if (asprintf(&lines, "%s%s", text, ended ? "" : "\n") < 0) {
 		lines = NULL;

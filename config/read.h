@@ -8,9 +8,9 @@
 
 #include <libconfig.h>
 
-/* 0 with *ret, which config_destroy() frees; -EINVAL: why is in `report`. `name` stands there. */
-_must_check_ int config_read_tree(const char *name, const char *text, config_t *ret,
-				  struct config_report *report);
+/* 0 with *ret, which config_destroy() frees; -EINVAL: why is in `report`. The text has passed
+ * conftext_check(). */
+_must_check_ int config_read_tree(const char *text, config_t *ret, struct config_report *report);
 /* What the file has there into the field. `label`: of the object, for `report`. */
 void config_read_value(const struct config_slot *slot, const char *label,
 		       const config_setting_t *setting, struct config_report *report);

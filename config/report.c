@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The list of what is wrong with a configuration. */
 #include "config/internal.h"
+#include "include/config_take.h"
 #include "util/log.h"
 
 #include <errno.h>
@@ -36,6 +37,18 @@ void config_report_add(struct config_report *report, bool warning, unsigned int 
 	make_plain(problem->text);
 }
 
+void config_report_add_lines(struct config_report *report, const char *lines)
+{
+	for (const char *end; (end = strchr(lines, '\n')); lines = end + 1) {
+		char *text;
+		unsigned long line = strtoul(lines + 1, &text, 10);
+
+		if (text < end)
+			config_report_add(report, *lines == 'w', (unsigned int)line, "%.*s",
+					  (int)(end - text - 1), text + 1);
+	}
+}
+
 void config_report_sort(struct config_report *report)
 {
 	for (size_t i = 1; i < report->n; i++) {
@@ -48,35 +61,17 @@ void config_report_sort(struct config_report *report)
 	}
 }
 
-void config_report_write(const struct config_report *report, const char *name, FILE *out)
+const char *config_report_brief(const struct config_report *report, char ret[CONFIG_BRIEF_SIZE])
 {
-	for (size_t i = 0; i < report->n; i++) {
-		const struct config_problem *problem = &report->problem[i];
+	const struct config_problem *p = report->problem, *end = p + report->n;
 
-		(void)fprintf(out, "%s:", name);
-		if (problem->line)
-			(void)fprintf(out, "%u:", problem->line);
-		(void)fprintf(out, " %s: %s\n", problem->warning ? "warning" : "error",
-			      problem->text);
-	}
-	if (report->truncated)
-		(void)fprintf(out, "%s: there are more problems than the %d shown\n", name,
-			      CONFIG_PROBLEMS_MAX);
-}
-
-json_t *config_report_to_json(const struct config_report *report)
-{
-	json_t *problems = json_array();
-
-	for (size_t i = 0; i < report->n; i++) {
-		const struct config_problem *problem = &report->problem[i];
-
-		(void)json_array_append_new(
-			problems, json_pack("{s:s, s:i, s:s}", "severity",
-					    problem->warning ? "warning" : "error", "line",
-					    (int)problem->line, "text", problem->text));
-	}
-	return problems;
+	while (p < end && p->warning)
+		p++;
+	if (p < end)
+		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "line %u: %.150s", p->line, p->text);
+	else
+		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "it cannot be used here");
+	return ret;
 }
 
 void config_report_log(const struct config_report *report, const char *name)

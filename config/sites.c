@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Two sites, of which one is active (docs/sites.md): values, times, and whether they fit. */
+/* Two sites, of which one is active (docs/sites.md): values and times. */
 #include "config/internal.h"
-#include "util/parse.h"
 
 #include <string.h>
 
@@ -74,45 +73,4 @@ void config_site_to_core(const struct config *config, struct core_config *ret)
 	ret->site_lease_us = site->lease_us;
 	ret->site_margin_us = margin_us(config);
 	ret->site_failover_us = site->failover_after_us;
-}
-
-/* ---- checks ---- */
-
-static void check_failover(const struct config *config, struct config_report *report)
-{
-	const struct own_site_config *site = &config->site;
-	uint64_t wait = config_site_wait_us(config);
-	char is[DURATION_STRLEN], must[DURATION_STRLEN];
-
-	if (site->failover_manual)
-		return;
-	if (!site->etcd)
-		config_report_error(
-			report, site->line,
-			"site: failover = \"auto\" needs etcd: without it no site can "
-			"know that the other one is down. Set etcd, or remove failover");
-	else if (site->failover_after_us < wait)
-		config_report_error(report, site->line,
-				    "site: failover_after = \"%s\" must be at least \"%s\", since "
-				    "a lost site may go on for so long",
-				    format_duration(is, site->failover_after_us),
-				    format_duration(must, wait));
-}
-
-void config_check_sites(const struct config *config, struct config_report *report)
-{
-	const struct own_site_config *site = &config->site;
-
-	if (site->address)
-		check_failover(config, report);
-	if (site->address && !site->etcd_user != !site->etcd_password_file)
-		config_report_error(report, site->line,
-				    "site: etcd_user and etcd_password_file belong together. Set "
-				    "both, or none");
-	for (uint16_t g = 0; !site->address && g < config->n_groups; g++)
-		if (config->groups[g].site)
-			config_error(report, CONFIG_GROUP, &config->groups[g],
-				     "site = \"active\" needs another site. Add site = { address = "
-				     "\"ADDRESS\"; }; to the file, then pair the clusters with "
-				     "holdfast site pair");
 }

@@ -155,15 +155,11 @@ void config_sort_resources(struct config *config, struct config_report *report)
 /*
  * File systems that are mounted in one another, and programs that lie on one. What is around has to
  * be there first, and to go last: else the inner one is hidden, and data land on the wrong disk.
- * Within a group the paths tell that order; between groups it has to be configured (rule G31).
+ * Within a group the paths tell that order; between groups it has to be configured
+ * (check_mounts.c, rule G31).
  */
 
-/* By resource: where it mounts something; NULL: nowhere. */
-struct mounts {
-	char *path[RESOURCES_MAX];
-};
-
-static void free_mounts(struct mounts **m)
+void config_free_mounts(struct config_mounts **m)
 {
 	for (size_t i = 0; *m && i < RESOURCES_MAX; i++)
 		free((*m)->path[i]);
@@ -203,9 +199,9 @@ static char *path_of_unit(const char *unit)
 	return path;
 }
 
-static struct mounts *find_mounts(const struct config *config)
+struct config_mounts *config_find_mounts(const struct config *config)
 {
-	struct mounts *m = calloc(1, sizeof *m);
+	struct config_mounts *m = calloc(1, sizeof *m);
 
 	for (uint16_t i = 0; m && i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
@@ -216,14 +212,12 @@ static struct mounts *find_mounts(const struct config *config)
 	return m;
 }
 
-static bool is_inside(const char *path, const char *outer)
+bool config_is_inside(const char *path, const char *outer)
 {
 	size_t n = strcmp(outer, "/") == 0 ? 0 : strlen(outer);
 
 	return strncmp(path, outer, n) == 0 && path[n] == '/' && path[n + 1];
 }
-
-/* ---- within a group ---- */
 
 static bool depends_on(const struct resource_config *r, uint16_t other)
 {
@@ -234,21 +228,21 @@ static bool depends_on(const struct resource_config *r, uint16_t other)
 }
 
 /* The innermost mount of its group in which `path` lies; UINT16_MAX: none. */
-static uint16_t find_around(const struct config *config, const struct mounts *m, uint16_t index,
-			    const char *path)
+static uint16_t find_around(const struct config *config, const struct config_mounts *m,
+			    uint16_t index, const char *path)
 {
 	uint16_t found = UINT16_MAX;
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (i != index && m->path[i] &&
 		    config->resources[i].group == config->resources[index].group &&
-		    is_inside(path, m->path[i]) &&
-		    (found == UINT16_MAX || is_inside(m->path[i], m->path[found])))
+		    config_is_inside(path, m->path[i]) &&
+		    (found == UINT16_MAX || config_is_inside(m->path[i], m->path[found])))
 			found = i;
 	return found;
 }
 
-static void put_behind(struct config *config, const struct mounts *m, uint16_t index,
+static void put_behind(struct config *config, const struct config_mounts *m, uint16_t index,
 		       const char *path, struct config_report *report)
 {
 	uint16_t around = find_around(config, m, index, path);
@@ -271,7 +265,7 @@ static void put_behind(struct config *config, const struct mounts *m, uint16_t i
 
 void config_order_mounts(struct config *config, struct config_report *report)
 {
-	_cleanup_(free_mounts) struct mounts *m = find_mounts(config);
+	_cleanup_(config_free_mounts) struct config_mounts *m = config_find_mounts(config);
 	static const char program[] = "program ";
 	char need[RESOURCE_NEED_SIZE];
 
@@ -284,82 +278,4 @@ void config_order_mounts(struct config *config, struct config_report *report)
 			if (strncmp(need, program, strlen(program)) == 0)
 				put_behind(config, m, i, need + strlen(program), report);
 	}
-}
-
-/* ---- between groups ---- */
-
-static bool share_a_node(const struct config *config, uint16_t a, uint16_t b)
-{
-	const struct group_config *group = &config->groups[a], *other = &config->groups[b];
-	bool share = false;
-
-	for (uint8_t i = 0; i < group->n_nodes; i++)
-		share |= memchr(other->nodes, group->nodes[i], other->n_nodes) != NULL;
-	for (uint8_t x = 0; x < config->n_exclusions; x++) {
-		const struct exclusion_config *rule = &config->exclusions[x];
-
-		if (rule->absolute && rule->groups[a / 8] & 1 << a % 8 &&
-		    rule->groups[b / 8] & 1 << b % 8)
-			return false;
-	}
-	return share;
-}
-
-/* Rule G21: it runs only where the other one does, and stops before it. */
-static bool follows(const struct config *config, uint16_t group, uint16_t other)
-{
-	bool with[GROUPS_MAX] = {false}, again = true;
-
-	with[group] = true;
-	while (again) {
-		again = false;
-		for (uint16_t g = 0; g < config->n_groups; g++) {
-			const struct group_config *at = &config->groups[g];
-
-			if (!with[g] || !at->start_same_node || at->start_wait_continue)
-				continue;
-			for (uint8_t k = 0; k < at->n_start_after; k++) {
-				again |= !with[at->start_after[k]];
-				with[at->start_after[k]] = true;
-			}
-		}
-	}
-	return with[other];
-}
-
-static void check_pair(const struct config *config, const struct mounts *m, uint16_t inner,
-		       uint16_t outer, struct config_report *report)
-{
-	const struct resource_config *r = &config->resources[inner];
-	const struct resource_config *around = &config->resources[outer];
-	bool same = strcmp(m->path[inner], m->path[outer]) == 0;
-
-	if (same && r->group == around->group && inner > outer)
-		config_error(report, CONFIG_RESOURCE, r, "resource \"%s\" has the same mount_point",
-			     around->name);
-	if (r->group == around->group || !share_a_node(config, r->group, around->group))
-		return;
-	if (same && inner > outer)
-		config_error(report, CONFIG_RESOURCE, r,
-			     "resource \"%s\" of group \"%s\" has the same mount_point. Choose "
-			     "another one, or keep the groups on different nodes (exclusions)",
-			     around->name, config->groups[around->group].name);
-	if (is_inside(m->path[inner], m->path[outer]) && !follows(config, r->group, around->group))
-		config_error(
-			report, CONFIG_RESOURCE, r,
-			"%.100s is on the file system of group \"%s\" (resource \"%s\"), which "
-			"can be on another node. Put both in one group, or set start_after = "
-			"\"%s\" and start_after_same_node = true",
-			m->path[inner], config->groups[around->group].name, around->name,
-			config->groups[around->group].name);
-}
-
-void config_check_mounts(const struct config *config, struct config_report *report)
-{
-	_cleanup_(free_mounts) struct mounts *m = find_mounts(config);
-
-	for (uint16_t i = 0; m && i < config->n_resources; i++)
-		for (uint16_t k = 0; m->path[i] && k < config->n_resources; k++)
-			if (k != i && m->path[k])
-				check_pair(config, m, i, k, report);
 }

@@ -2,7 +2,8 @@
 /* What is done to a level, and what counts (rule X7a). Every doubt is "failed". */
 #include "fence/tool.h"
 
-#include "include/advice.h"
+#include "include/config_key.h"
+#include "include/config_take.h"
 #include "util/clock.h"
 #include "util/log.h"
 #include "util/parse.h"
@@ -571,28 +572,23 @@ static int make_task(char **argv, const struct config *config, struct fence_task
 	return 0;
 }
 
-static const char *first_error(const struct config_report *report, int error)
-{
-	for (size_t i = 0; i < report->n; i++)
-		if (!report->problem[i].warning)
-			return report->problem[i].text;
-	return strerror(-error);
-}
-
 int fence_tool_main(int argc, char **argv)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
 	struct config *config = NULL;
+	char why[CONFIG_BRIEF_SIZE];
 	struct fence_task task;
 	int r, code = EX_USAGE;
 
 	if (!report || argc != ARGUMENTS || strcmp(argv[1], "--config") != 0 ||
 	    strcmp(argv[3], "--node") != 0)
 		return EX_USAGE;
-	r = config_take_file(argv[CONFIG], &config, report, &text);
+	r = config_text_load(argv[CONFIG], &text, &(mode_t){0}, report);
+	if (r >= 0) /* the text in force, so it has been checked */
+		r = config_take_text(text, &config, report);
 	if (r < 0) {
-		log_err("%s: %s", argv[CONFIG], first_error(report, r));
+		log_err("%s: %s", argv[CONFIG], config_report_brief(report, why));
 		return EX_CONFIG;
 	}
 	if (make_task(argv, config, &task) >= 0)

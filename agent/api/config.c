@@ -2,7 +2,7 @@
 /* The methods that bring another configuration: its text comes in parts, is checked and kept, and
  * is then agreed on by the cluster, or written by an agent that has stopped. */
 #include "agent/apply/apply.h"
-#include "include/config.h"
+#include "include/config_take.h"
 #include "include/deciders.h"
 #include "agent/api/internal.h"
 #include "agent/files/files.h"
@@ -17,6 +17,7 @@
 #include <string.h>
 
 #define ANSWER_GRACE_US (500 * USEC_PER_MSEC)
+#define CHECK_US	(30 * USEC_PER_SEC)
 #define GET_PART	(32 * 1024)
 
 static void drop_upload(struct upload *upload)
@@ -28,6 +29,7 @@ static void drop_upload(struct upload *upload)
 void ctl_config_done(struct ctl_config *c)
 {
 	drop_upload(&c->upload);
+	free(TAKE_PTR(c->unchecked));
 	json_decref(TAKE_PTR(c->prepared));
 }
 
@@ -35,7 +37,9 @@ bool ctl_config_gone(struct api *api, const struct ctl_call *call)
 {
 	struct ctl_config *c = &api->ctl_config;
 
-	if (c->preparing == call)
+	if (c->checking == call)
+		c->checking = NULL;
+	else if (c->preparing == call)
 		c->preparing = NULL;
 	else if (c->installing == call)
 		c->installing = NULL;
@@ -144,10 +148,9 @@ void ctl_config_put(struct ctl_call *call, json_t *parameters, void *userdata)
 
 /* ---- ConfigPrepare ---- */
 
-static json_t *problems_json(const struct config_report *report)
+/* Returns `list`. */
+static json_t *add_problems(json_t *list, const struct config_report *report)
 {
-	json_t *list = json_array();
-
 	for (size_t i = 0; i < report->n; i++) {
 		const struct config_problem *p = &report->problem[i];
 
@@ -197,39 +200,22 @@ static json_t *prepared_json(const struct api *api, const struct config_report *
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, to->hash);
 	return json_pack("{s:s, s:b, s:I, s:o, s:o, s:o}", "hash", hash, "removed",
 			 api->apply->pending_removes_us, "generation",
-			 (json_int_t)api->apply->generation_max, "problems", problems_json(report),
-			 "affected", affected_json(api->host->config, to), "restart",
+			 (json_int_t)api->apply->generation_max, "problems",
+			 add_problems(json_array(), report), "affected",
+			 affected_json(api->host->config, to), "restart",
 			 lines_json(api->apply->pending_reasons));
-}
-
-/* "w LINE TEXT", as files.h says. */
-static void add_one(json_t *problems, const char *found)
-{
-	char *text = NULL;
-	unsigned long line = strlen(found) > 2 ? strtoul(found + 2, &text, 10) : 0;
-
-	if (text && *text == ' ')
-		(void)json_array_append_new(
-			problems, json_pack("{s:I, s:b, s:o}", "line", (json_int_t)line, "warning",
-					    found[0] != 'e', "text", status_text(text + 1)));
 }
 
 /* Adds the lines of `found` to the problems. False: an error is among them. */
 static bool add_found(json_t *prepared, const char *found)
 {
-	json_t *problems = json_object_get(prepared, "problems");
-	bool good = true;
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 
-	while (*found) {
-		size_t n = strcspn(found, "\n");
-		_cleanup_free_ char *one = strndup(found, n);
-
-		if (one)
-			add_one(problems, one);
-		good &= *found != 'e';
-		found += n + (found[n] == '\n');
-	}
-	return good;
+	if (!report)
+		return false;
+	config_report_add_lines(report, found);
+	add_problems(json_object_get(prepared, "problems"), report);
+	return report->errors == 0;
 }
 
 static void on_kept(void *userdata, bool ok, const char *found)
@@ -258,9 +244,10 @@ static void on_kept(void *userdata, bool ok, const char *found)
 
 static void reply_problems(struct ctl_call *call, const struct config_report *report)
 {
-	ctl_reply_checked(call, json_pack("{s:s, s:b, s:i, s:o, s:[], s:[]}", "hash", "", "removed",
-					  0, "generation", 0, "problems", problems_json(report),
-					  "affected", "restart"));
+	ctl_reply_checked(call,
+			  json_pack("{s:s, s:b, s:i, s:o, s:[], s:[]}", "hash", "", "removed", 0,
+				    "generation", 0, "problems", add_problems(json_array(), report),
+				    "affected", "restart"));
 }
 
 /*
@@ -282,10 +269,75 @@ static bool is_outdated(const struct api *api, const char *base)
 	return base && (files_parse_hash(base, &hash) < 0 || hash != api->host->config->hash);
 }
 
+static void refuse_prepare(struct ctl_call *call, int error)
+{
+	if (error == -ESTALE)
+		ctl_refuse(call, "busy", "the configuration has changed meanwhile");
+	else if (error == -EBUSY)
+		ctl_refuse(call, "busy", "another configuration is being applied on this node");
+	else
+		ctl_refuse(call, "failed", "%s", strerror(-error));
+}
+
+static void on_checked(void *userdata, bool ok, const char *problems, size_t)
+{
+	struct api *api = userdata;
+	struct ctl_config *c = &api->ctl_config;
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = TAKE_PTR(c->unchecked);
+	struct ctl_call *call = TAKE_PTR(c->checking);
+	int r;
+
+	if (!call)
+		return; /* the client has gone */
+	if (!ok || !report) {
+		ctl_refuse(call, "store-failed", "%s", report ? problems : "no memory");
+		return;
+	}
+	config_report_add_lines(report, problems);
+	if (c->made_of != api->host->config->hash)
+		r = -ESTALE;
+	else
+		r = report->errors ? -EINVAL
+				   : apply_prepare(api->apply, text, report, on_kept, api);
+	if (r == -EINVAL) {
+		reply_problems(call, report);
+	} else if (r < 0) {
+		refuse_prepare(call, r);
+	} else {
+		if (c->by_people)
+			apply_check_edits(api->apply, report);
+		c->preparing = call;
+		json_decref(c->prepared);
+		c->prepared = prepared_json(api, report);
+	}
+}
+
+/* This process reads the text only when holdfast-work has found no error in it. */
+static int have_checked(struct api *api, struct ctl_call *call, const char *base)
+{
+	struct ctl_config *c = &api->ctl_config;
+	_cleanup_free_ char *text = whole_text(api, base);
+	const struct files_job job = {.lane = FILES_DISK,
+				      .limit_us = CHECK_US,
+				      .args = {"check"},
+				      .text = text,
+				      .n = text ? strlen(text) : 0,
+				      .done = on_checked,
+				      .userdata = api};
+	int r = text ? files_run(api->apply->files, &job) : -ENOMEM;
+
+	if (r < 0)
+		return r;
+	c->checking = call;
+	c->unchecked = TAKE_PTR(text);
+	c->made_of = api->host->config->hash;
+	c->by_people = !base;
+	return 0;
+}
+
 void ctl_config_prepare(struct ctl_call *call, json_t *parameters, void *userdata)
 {
-	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-	_cleanup_free_ char *text = NULL;
 	struct api *api = userdata;
 	struct ctl_config *c = &api->ctl_config;
 	const char *id = string_of(parameters, "id"), *base = string_of(parameters, "base");
@@ -295,27 +347,15 @@ void ctl_config_prepare(struct ctl_call *call, json_t *parameters, void *userdat
 		ctl_reply_invalid(call, "id");
 		return;
 	}
-	if (is_outdated(api, base)) {
-		ctl_refuse(call, "busy", "the configuration has changed meanwhile");
-		return;
-	}
-	text = whole_text(api, base);
-	r = report && text ? apply_prepare(api->apply, text, report, on_kept, api) : -ENOMEM;
+	if (is_outdated(api, base))
+		r = -ESTALE;
+	else if (c->unchecked || api->apply->state == APPLY_KEEPING)
+		r = -EBUSY;
+	else
+		r = have_checked(api, call, base);
 	drop_upload(&c->upload);
-	if (r == -EINVAL) {
-		reply_problems(call, report);
-	} else if (r == -EBUSY) {
-		ctl_refuse(call, "busy", "another configuration is being applied on this node");
-	} else if (r < 0) {
-		ctl_refuse(call, "failed", "%s", strerror(-r));
-	} else {
-		if (!base)
-			apply_check_edits(api->apply, report);
-		c->preparing = call;
-		json_decref(c->prepared);
-		c->prepared = prepared_json(api, report);
-	}
-	api->host->turn(api->host);
+	if (r < 0)
+		refuse_prepare(call, r);
 }
 
 /* Not left to the manager: one that is broken on some node would keep all from a change. */

@@ -50,9 +50,12 @@ struct upload {
 /* A client that waits for the disk. */
 struct ctl_config {
 	struct upload upload;
-	struct ctl_call *preparing, *installing;
-	const void *reserving;		  /* the connection of whoever applies one; NULL: nobody */
-	char reserved_by[NAME_SIZE];	  /* the node from which he does */
+	struct ctl_call *checking, *preparing, *installing;
+	char *unchecked;	     /* the text that holdfast-work checks; NULL: none */
+	uint64_t made_of;	     /* the hash of what was in force when that text was made */
+	bool by_people;		     /* that text is a file, not an order */
+	const void *reserving;	     /* the connection of whoever applies one; NULL: nobody */
+	char reserved_by[NAME_SIZE]; /* the node from which he does */
 	char reserved[UPLOAD_ID_MAX + 1]; /* the only text that is taken meanwhile */
 	json_t *prepared;		  /* what it will be told */
 };

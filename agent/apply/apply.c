@@ -2,7 +2,8 @@
 #include "agent/apply/apply.h"
 
 #include "agent/files/files.h"
-#include "include/advice.h"
+#include "include/config_key.h"
+#include "include/config_take.h"
 #include "include/deciders.h"
 #include "include/net.h"
 #include "util/clock.h"
@@ -257,11 +258,11 @@ static int keep(struct apply *a)
 	return r;
 }
 
-/* Loads and checks `text`, and makes it apply->pending. -EINVAL: `report` says why not. */
+/* Loads `text`, checks it against this node, and makes it apply->pending. -EINVAL: `report` says why not. */
 static int take_text(struct apply *a, const char *text, struct config_report *report)
 {
 	struct config *config = NULL;
-	int r = config_take_text("the new file", text, NULL, &config, report);
+	int r = config_take_text(text, &config, report);
 
 	if (r < 0)
 		return r;
@@ -494,7 +495,6 @@ static int load_pending(struct apply *a)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
-	struct config *config = NULL;
 	char path[PATH_MAX];
 	int r;
 
@@ -505,11 +505,12 @@ static int load_pending(struct apply *a)
 		return 0;
 	if (access(path, F_OK) < 0)
 		return 0;
-	r = config_take_file(path, &config, report, &text);
-	(void)config_free(config);
+	r = config_text_load(path, &text, &(mode_t){0}, report);
+	if (r >= 0)
+		r = files_check_now(path, text, report);
 	if (r >= 0)
 		r = take_text(a, text, report);
-	if (r == -ENOMEM)
+	if (r == -ENOMEM || r == -ENOEXEC)
 		return r;
 	if (r < 0 || a->pending->hash == a->host->config->hash || a->pending_restart) {
 		drop_pending(a);

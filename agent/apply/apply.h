@@ -102,7 +102,8 @@ struct apply *apply_free(struct apply *apply);
 void apply_started(struct apply *apply);
 
 /*
- * A text that is to be applied: 0 and apply->pending, being kept; `kept` follows. -EINVAL:
+ * A text that is to be applied, and has passed "check" of files.h: 0 and apply->pending, being kept;
+ * `kept` follows. -EINVAL:
  * `report` says why; -EBUSY: another one is being kept, or is agreed on; -errno. A former one that
  * was only ready is replaced.
  */

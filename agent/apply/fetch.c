@@ -4,6 +4,7 @@
 #include "agent/apply/apply.h"
 
 #include "agent/files/files.h"
+#include "include/config_take.h"
 #include "util/clock.h"
 
 #include <errno.h>
@@ -34,25 +35,11 @@ static void on_fetched_kept(void *userdata, bool ok, const char *found)
 	pause_fetching(a);
 }
 
-static void say_why_not(struct apply *a, const struct config_report *report)
-{
-	char why[APPLY_PROBLEM] = "it cannot be used here";
-
-	for (size_t i = 0; i < report->n; i++) {
-		const struct config_problem *p = &report->problem[i];
-
-		if (p->warning)
-			continue;
-		(void)snprintf(why, sizeof why, "line %u: %.150s", p->line, p->text);
-		break;
-	}
-	apply_problem(a, a->fetch_generation, a->fetch_hash, why);
-}
-
 static void on_fetched(void *userdata, bool ok, const char *answer, size_t)
 {
 	struct apply *a = userdata;
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	char why[CONFIG_BRIEF_SIZE];
 	int r;
 
 	a->fetching = false;
@@ -63,7 +50,8 @@ static void on_fetched(void *userdata, bool ok, const char *answer, size_t)
 	}
 	r = apply_prepare(a, answer, report, on_fetched_kept, a);
 	if (r == -EINVAL)
-		say_why_not(a, report);
+		apply_problem(a, a->fetch_generation, a->fetch_hash,
+			      config_report_brief(report, why));
 	else if (r >= 0 && a->pending->hash != a->fetch_hash)
 		apply_forget(a); /* it was replaced there meanwhile */
 	else if (r >= 0 && a->pending_restart)

@@ -2,17 +2,23 @@
 #include "agent/files/files.h"
 
 #include "agent/host.h"
+#include "agent/once.h"
+#include "include/config_take.h"
 #include "util/file.h"
+#include "util/log.h"
 #include "util/parse.h"
+#include "util/program.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sysexits.h>
 
 #define JOBS_MAX   8 /* of one lane */
 #define ANSWER_MAX (1024 * 1024 + 4096)
+#define CHECK_US   (30 * USEC_PER_SEC)
 
 struct waiting {
 	char *args[FILES_ARGS_MAX + 1];
@@ -184,6 +190,35 @@ static void job_done(uint32_t job, const struct proc_end *end, void *userdata)
 		files->host->turn(files->host);
 		return;
 	}
+}
+
+/* ---- at the start ---- */
+
+int files_check_now(const char *name, const char *text, struct config_report *report)
+{
+	char path[PATH_MAX], lines[2 * sizeof *report] = "";
+	_cleanup_close_ int input = file_in_memory("holdfast-config", text, strlen(text));
+	const struct proc_program program = {
+		.argv = (char *[]){path, (char[]){"--check"}, (char *)(uintptr_t)name, NULL},
+		.input = input,
+		.limit_us = CHECK_US,
+		.ends_with_us = true};
+	struct proc_output output = {.errors_apart = true, .data = lines, .size = sizeof lines - 1};
+	struct proc_watch check;
+	int r = input < 0 ? input : program_find(ONCE_PROGRAM, path);
+
+	if (r >= 0) {
+		proc_watch_start(&check, &program, &output);
+		proc_watch_wait(&check);
+		if (proc_is_good(&check.end))
+			return 0;
+		config_report_add_lines(report, lines);
+		if (check.end.how == PROC_EXITED && check.end.code == EX_CONFIG)
+			return -EINVAL;
+	}
+	log_err("cannot run " ONCE_PROGRAM " to check %s: %s. Install Holdfast again", name,
+		r < 0 ? strerror(-r) : check.end.text);
+	return -ENOEXEC;
 }
 
 /* ---- config.applied ---- */

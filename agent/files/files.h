@@ -7,6 +7,8 @@
  * process of holdfast-work, "holdfast-files", with a time limit. What a job reads and what it
  * answers is in memory that both share (a memfd, its standard input). It does one of these:
  *
+ *   check                       answers the problems of the text (config_report_to_lines()). The
+ *                               agent reads a text only if no error is among them
  *   keep DIRECTORY DECIDERS     text -> DIRECTORY/config.pending; answers what it found, also of
  *                               those of enum config_decider, which are asked (rule C8)
  *   keep DIRECTORY DECIDERS GENERATION
@@ -21,7 +23,7 @@
  *                               the same, but CONFIG keeps what people write
  *   hash CONFIG                 answers the hash of CONFIG, with what agents write as in the text
  *   warnings CONFIG log|quiet   answers those of the text on this machine, a line each
- *   fetch SOCKET NODE HASH      asks NODE for a text; answers it
+ *   fetch SOCKET NODE HASH      asks NODE for a text; answers it, if it passes that check
  *   missing                     agent/machine/missing.h
  */
 
@@ -57,6 +59,11 @@ _must_check_ int files_run(struct files *files, const struct files_job *job);
 
 /* In the other process: a name, the verb, and so on. The exit code. */
 int files_main(int argc, char **argv);
+
+/* As the job "check", for who may wait: at the start there are no jobs yet, so it is done by
+ * holdfast-once. -EINVAL: `report` has errors; -ENOEXEC: the text could not be checked, and the log
+ * says why. `name` stands in messages. */
+_must_check_ int files_check_now(const char *name, const char *text, struct config_report *report);
 
 /* What config.applied says. -ENOENT, -EBADMSG. */
 struct config_applied {

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""holdfast-work, which checks the monitors: it is missing, replaced by an upgrade, killed, or its disk is gone."""
+"""holdfast-work, which checks the monitors: it is missing, replaced by an upgrade, killed, or its disk is gone. And holdfast-once is missing."""
 import fcntl
 import os
 import shutil
@@ -7,7 +7,7 @@ import signal
 import struct
 
 from groups import Services, group, script
-from lib import BIN, sh
+from lib import BIN, VIP, Cluster, sh
 from scenarios import check
 
 SHUTDOWN, AT_ONCE = 0x8004587d, 2  # of ext4: every later read fails
@@ -117,4 +117,34 @@ def work_without_disk(tag):
         return 'checks go on'
 
 
-ALL = [work_missing, work_replaced, work_without_disk]
+def once_missing(tag):
+    """No agent starts by a file that has errors or was not checked; one that runs goes on, and addresses are cleaned up."""
+    with Cluster(tag=tag) as c:
+        os.makedirs(f'{c.dir}/bin')
+        for name in ('holdfastd', 'holdfast-channel', 'holdfast-manager', 'holdfast-work', 'holdfast-once'):
+            shutil.copy(f'{BIN}/{name}', f'{c.dir}/bin')
+        c.programs['n1'] = f'{c.dir}/bin'
+        c.up().wait_stable()
+
+        def agent(config, *args):
+            return c.run_in('n1', f'{c.dir}/bin/holdfastd', '--config', config, '--node', 'n1', *args, check=False)
+        with open(f'{c.dir}/bad.conf', 'w', encoding='utf-8') as f:
+            f.write(c.config_text('n1').replace(c.address('n2', 0), c.address('n3', 0)))
+        r = agent(f'{c.dir}/bad.conf')
+        check(r.returncode == 78 and 'in links is already used by node' in r.stderr, f'{r}')
+
+        os.unlink(f'{c.dir}/bin/holdfast-once')
+        with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+            f.write(c.config_text('n2').replace('"web"', '"web"; comment = "new"', 1))
+        c.cli('n2', 'config', 'apply', f'{c.dir}/new.conf', '--yes')
+        c.cli('n2', 'group', 'move', 'web', 'n1', '--wait', check=False)
+        c.wait('the address on n1', lambda: c.has_address('n1'))
+        c.kill_agent('n1')
+        r = agent(f'{c.dir}/n1/conf')
+        check(r.returncode == 1 and 'cannot run holdfast-once' in r.stderr, f'{r}')
+        r = agent(f'{c.dir}/n1/conf', '--cleanup')
+        check(r.returncode == 0 and not c.has_address('n1'), f'{VIP} was left: {r}')
+        return 'no start without a check'
+
+
+ALL = [work_missing, work_replaced, work_without_disk, once_missing]

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Configuration files on disk: what config_load() sees of them, and `config check`. */
 
-#include "include/advice.h"
+#include "include/config_take.h"
 #include "include/deciders.h"
 #include "include/resource.h"
 #include "resource/types.h"
@@ -55,21 +55,24 @@ static void put_text(const char *text)
 	put(text, strlen(text), 0600);
 }
 
-/* holdfastd is told of errors, but gets no advice and does not look at the machine. */
-TEST(without_advice)
+/* holdfastd gets no advice; and an error reaches it also behind more warnings than have room. */
+TEST(for_holdfastd)
 {
 	static const char text[] = "cluster = { name = \"c\"; }; nodes = ( { name = \"n1\"; } );\n"
 				   "groups = ( { name = \"empty\"; } );\n";
-	_cleanup_free_ char *kept = NULL;
+	_cleanup_free_ char *lines = NULL;
 	struct config *config = NULL;
 
-	put(text, strlen(text), 0620);
-	assert_int_equal(config_take_file(path, &config, &report, &kept), 0);
-	assert_int_equal(report.n, 0);
-	config_advice(config, &report);
-	assert_true(report.n == 1 && reported("without resources does nothing"));
-	config = config_free(config);
-	assert_int_equal(config_take_text("bad", "nodes = 1;", NULL, &config, &report), -EINVAL);
+	assert_true(config_take_text(text, &config, &report) == 0 && report.n == 0);
+	while (!report.truncated)
+		config_check(config, &report);
+	config_report_error(&report, 1, "lost");
+	lines = config_report_to_lines(&report);
+	memset(&report, 0, sizeof report);
+	config_report_add_lines(&report, lines);
+	assert_true(report.errors == 1 && reported("without resources does nothing"));
+	assert_int_equal(config_take_text("nodes = 1;", &config, &report), -EINVAL);
+	(void)config_free(config);
 }
 
 TEST(load_files)
