@@ -43,6 +43,8 @@ struct site_key {
 };
 /* Fills password and username. The key does not tell the seed, which is all that has to be kept. */
 void site_key_fill(struct site_key *key, const uint8_t seed[SITE_SECRET_BYTES]);
+/* What the username has to be. */
+void site_key_username(const struct site_key *key, char ret[sizeof key->username]);
 /* Allocated; NULL: no memory. */
 char *site_key_print(const struct site_key *key);
 /* -EINVAL: damaged; -EBADMSG: a whole key of another kind. */
