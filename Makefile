@@ -153,7 +153,7 @@ link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(CFLAGS) $(LDFLAGS) -o $@ $(
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(PKG_LIBS) $(1)
 $(B)/bin/holdfastd: $(B)/obj/agent/main.o $(call lib,$(AGENT) report store config proc resource monitor fence ctl/site ctl/channel ctl net hb core core/events util) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
 	$(call link,$(EXPAT_LIBS))
-$(B)/bin/holdfast-once: $(B)/obj/agent/main_once.o $(call lib,agent agent/api agent/files store config resource proc ctl net hb core core/events util)
+$(B)/bin/holdfast-once: $(B)/obj/agent/main_once.o $(call lib,agent agent/api agent/files store config fence resource proc ctl net hb core core/events util)
 	$(call link,$(EXPAT_LIBS))
 $(B)/bin/holdfast-work: $(B)/obj/agent/main_work.o $(call lib,$(AGENT) monitor config resource proc net ctl core core/events util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))

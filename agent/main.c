@@ -252,6 +252,10 @@ int main(int argc, char **argv)
 		become_once(argv);
 		return SCRIPT_REFUSAL_EXEC;
 	}
+	if (argc > 1 && strcmp(argv[1], "--fence") == 0 && strcmp(argv[argc - 1], "test") == 0) {
+		become_once(argv);
+		return AGENT_EXIT_FAILURE;
+	}
 	for (size_t i = 0; argc > 1 && i < sizeof tools / sizeof *tools; i++)
 		if (strcmp(argv[1], tools[i].option) == 0)
 			return tools[i].main(argc - 1, argv + 1);

@@ -5,6 +5,7 @@
 #include "agent/once.h"
 #include "agent/resume.h"
 #include "include/config_take.h"
+#include "include/fence.h"
 #include "include/store.h"
 
 #include "util/file.h"
@@ -97,6 +98,8 @@ int main(int argc, char **argv)
 	log_set_name("holdfastd");
 	if (strcmp(option, "--script") == 0)
 		return script_main(argc - 1, argv + 1);
+	if (strcmp(option, "--fence") == 0)
+		return fence_test_main(argc - 1, argv + 1);
 	if (argc == 3 && strcmp(option, "--check") == 0)
 		return check(argv[2]);
 	(void)snprintf(form, sizeof form, ONCE_FORM, resume_form());

@@ -9,10 +9,11 @@
  *   holdfast-once --hand-over FORM CONFIG
  *   holdfast-once --reset-state FORM CONFIG EPOCH INCARNATION LEASE
  *   holdfast-once --script ...        agent/api/script.h
+ *   holdfast-once --fence ... test    include/fence.h
  *
  * FORM is resume_form() of that holdfastd: the program judges in its name whether it could go on.
- * An agent that was not handed over yet starts scripts by a newer program, so the arguments of
- * --script must stay as they are. So must those by which an agent that starts has its text checked:
+ * An agent that was not handed over yet starts scripts and tests by a newer program, so their
+ * arguments must stay as they are. So must those by which an agent that starts has a text checked:
  *
  *   holdfast-once --check NAME        the text is its input, config_report_to_lines() its output
  */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast config check`: whether the fence agents of this machine take what they are given. */
-#include "fence/metadata.h"
-#include "fence/unit.h"
-#include "include/fence.h"
+/* `holdfast config check` and `holdfast fence test`: whether the fence agents of this machine take
+ * what they are given. */
+#include "fence/tool.h"
 
 #include <errno.h>
 #include <string.h>
@@ -86,4 +85,9 @@ void fence_inspect(const struct config *config, struct config_report *report)
 						     report_problem, &of);
 		}
 	}
+}
+
+int fence_test_main(int argc, char **argv)
+{
+	return fence_tool_run(argc, argv, fence_metadata_check);
 }

@@ -64,9 +64,10 @@ typedef void (*fence_metadata_say_fn)(const char *problem, void *userdata);
  * know, values that cannot be, and those that it needs. `plugs`: 0 none of its uses has one, 1
  * some have, 2 all have.
  */
-void fence_metadata_check(const struct fence_metadata *meta,
-			  const struct fence_device_config *device, unsigned int plugs,
-			  fence_metadata_say_fn say, void *userdata);
+typedef void fence_metadata_check_fn(const struct fence_metadata *meta,
+				     const struct fence_device_config *device, unsigned int plugs,
+				     fence_metadata_say_fn say, void *userdata);
+fence_metadata_check_fn fence_metadata_check;
 
 /* NULL, or why a device with this agent cannot fence a node as it is configured: what does not
  * switch power never proves that a node is off. */

@@ -3,16 +3,12 @@
 #include "fence/metadata.h"
 
 #include "fence/unit.h"
-#include "util/file.h"
 #include "util/parse.h"
 
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-
-#define READ_US (15 * USEC_PER_SEC) /* Python on a loaded machine */
 
 struct check {
 	const struct fence_metadata *meta;
@@ -186,60 +182,4 @@ void fence_metadata_check(const struct fence_metadata *meta,
 		say(&check,
 		    "the fence agent has no action \"status\", so a node would never be confirmed "
 		    "off");
-}
-
-/* ---- running agents ---- */
-
-/* Asked by argument, and on standard input too: an agent that reads only that would do its default
- * action, which mostly is to reboot. */
-void fence_metadata_begin(struct fence_metadata_reading *reading, const char *path,
-			  uint64_t limit_us)
-{
-	static const char order[] = "action=metadata\n";
-	_cleanup_close_ int input = file_in_memory("fence-metadata", order, sizeof order - 1);
-	/* Else Python's warnings of old agents would be in every journal, and on the terminal. */
-	char *const env[] = {fence_environment[0], fence_environment[1], fence_environment[2],
-			     (char[]){"PYTHONWARNINGS=ignore"}, NULL};
-	const struct proc_program program = {.argv = (char *[]){(char *)(uintptr_t)path,
-								(char[]){"-o"},
-								(char[]){"metadata"}, NULL},
-					     .env = env,
-					     .input = input,
-					     .limit_us = limit_us,
-					     .ends_with_us = true};
-
-	/* a warning of an interpreter is no part of the XML */
-	reading->output = (struct proc_output){.errors_apart = true,
-					       .data = malloc(FENCE_METADATA_MAX),
-					       .size = FENCE_METADATA_MAX,
-					       .most = FENCE_OUTPUT_MOST};
-	reading->process = (struct proc_watch){.end.text = "no memory"};
-	if (reading->output.data && input >= 0)
-		proc_watch_start(&reading->process, &program, &reading->output);
-}
-
-int fence_metadata_end(struct fence_metadata_reading *reading, struct fence_metadata *ret,
-		       char why[FENCE_METADATA_WHY])
-{
-	_cleanup_free_ char *data = reading->output.data;
-	char parse_why[FENCE_METADATA_WHY - 48] = "";
-	int r = -EIO;
-
-	proc_watch_wait(&reading->process);
-	if (proc_is_good(&reading->process.end))
-		r = fence_metadata_parse(data, reading->output.n, ret, why);
-	(void)snprintf(parse_why, sizeof parse_why, "%.*s", (int)sizeof parse_why - 1,
-		       proc_is_good(&reading->process.end) ? why : reading->process.end.text);
-	if (r < 0)
-		(void)snprintf(why, FENCE_METADATA_WHY,
-			       "cannot read the metadata of the fence agent: %s", parse_why);
-	return r;
-}
-
-int fence_metadata_read(const char *path, struct fence_metadata *ret, char why[FENCE_METADATA_WHY])
-{
-	struct fence_metadata_reading reading;
-
-	fence_metadata_begin(&reading, path, READ_US);
-	return fence_metadata_end(&reading, ret, why);
 }

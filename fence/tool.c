@@ -327,8 +327,8 @@ static bool test(struct level *level)
 		refusal = fence_metadata_refusal(level->meta, work->unit[i].device);
 		if (refusal)
 			take_problem(refusal, &found);
-		fence_metadata_check(level->meta, work->unit[i].device, work->unit[i].plug ? 2 : 0,
-				     take_problem, &found);
+		level->task->check(level->meta, work->unit[i].device, work->unit[i].plug ? 2 : 0,
+				   take_problem, &found);
 		ok = ok && work->result[i].ok;
 		fence_work_say(work, i, "metadata");
 	}
@@ -397,7 +397,7 @@ static bool carry_out(struct level *level)
 	case FENCE_VERB_DIAG:
 		return interrupt(level, FENCE_META_DIAG);
 	case FENCE_VERB_TEST:
-		return test(level);
+		return level->task->check && test(level);
 	case FENCE_VERB_STATUS:
 		return look(level);
 	case FENCE_VERB_CHECK: /* finds a device whose `off` would not count, in good time */
@@ -550,7 +550,7 @@ static int find(const char *what, const char *name, int index)
 	return index;
 }
 
-static int make_task(char **argv, const struct config *config, struct fence_task *ret)
+static int make_task(char **argv, const struct config *config, struct fence_task *task)
 {
 	int self = find("node", argv[SELF], config_find_node(config, argv[SELF]));
 	int target = find("node", argv[TARGET], config_find_node(config, argv[TARGET]));
@@ -563,22 +563,22 @@ static int make_task(char **argv, const struct config *config, struct fence_task
 		log_err("node %s has no level %s of fencing devices", argv[TARGET], argv[LEVEL]);
 		return -EINVAL;
 	}
-	*ret = (struct fence_task){.config = config,
-				   .self = (uint8_t)self,
-				   .target = (uint8_t)target,
-				   .level = (uint8_t)(level - 1),
-				   .verb = (enum fence_verb)verb,
-				   .out = STDOUT_FILENO};
+	task->config = config;
+	task->self = (uint8_t)self;
+	task->target = (uint8_t)target;
+	task->level = (uint8_t)(level - 1);
+	task->verb = (enum fence_verb)verb;
+	task->out = STDOUT_FILENO;
 	return 0;
 }
 
-int fence_tool_main(int argc, char **argv)
+int fence_tool_run(int argc, char **argv, fence_metadata_check_fn *check_fn)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
 	struct config *config = NULL;
 	char why[CONFIG_BRIEF_SIZE];
-	struct fence_task task;
+	struct fence_task task = {.check = check_fn};
 	int r, code = EX_USAGE;
 
 	if (!report || argc != ARGUMENTS || strcmp(argv[1], "--config") != 0 ||
@@ -595,4 +595,9 @@ int fence_tool_main(int argc, char **argv)
 		code = fence_tool_do(&task);
 	(void)config_free(config);
 	return code;
+}
+
+int fence_tool_main(int argc, char **argv)
+{
+	return fence_tool_run(argc, argv, NULL);
 }

@@ -57,8 +57,11 @@ struct fence_task {
 	uint8_t self, target, level; /* `level` counts from 0 */
 	enum fence_verb verb;
 	int out;
+	fence_metadata_check_fn *check; /* of the parameters, for a test; NULL: a test fails */
 };
 /* Carries out the task and prints its lines; returns the exit code. Blocks signals for itself. */
 int fence_tool_do(const struct fence_task *task);
+/* As fence_tool_main(), with `check_fn` in its task. */
+int fence_tool_run(int argc, char **argv, fence_metadata_check_fn *check_fn);
 
 #endif

@@ -11,8 +11,8 @@
 _must_check_ int config_take_text(const char *text, struct config **ret,
 				  struct config_report *report);
 
-/* "w LINE TEXT" for each warning and "e LINE TEXT" for each error, a line each: how the process that
- * checks tells holdfastd. Allocated; NULL: no memory. */
+/* "w LINE TEXT" for each warning and "e LINE TEXT" for each error, a line each: how the process
+ * that checks tells holdfastd. Allocated; NULL: no memory. */
 char *config_report_to_lines(const struct config_report *report);
 /* Adds the problems of such lines. */
 void config_report_add_lines(struct config_report *report, const char *lines);

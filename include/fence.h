@@ -69,6 +69,8 @@ _must_check_ int fence_line_parse(const char *line, size_t n, struct fence_line 
  * agents of one level side by side, and may wait for them. argv[0] is "--fence". The exit code.
  */
 int fence_tool_main(int argc, char **argv);
+/* The same for the order "test", which switches nothing, and is left to holdfast-once. */
+int fence_test_main(int argc, char **argv);
 
 /* Whether the fence agents of this machine take the parameters of the devices: runs them, and waits
  * for them. */

@@ -258,7 +258,8 @@ static int keep(struct apply *a)
 	return r;
 }
 
-/* Loads `text`, checks it against this node, and makes it apply->pending. -EINVAL: `report` says why not. */
+/* Loads `text`, checks it against this node, and makes it apply->pending. -EINVAL: `report` says
+ * why not. */
 static int take_text(struct apply *a, const char *text, struct config_report *report)
 {
 	struct config *config = NULL;

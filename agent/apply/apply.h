@@ -102,10 +102,9 @@ struct apply *apply_free(struct apply *apply);
 void apply_started(struct apply *apply);
 
 /*
- * A text that is to be applied, and has passed "check" of files.h: 0 and apply->pending, being kept;
- * `kept` follows. -EINVAL:
- * `report` says why; -EBUSY: another one is being kept, or is agreed on; -errno. A former one that
- * was only ready is replaced.
+ * A text that is to be applied, and has passed "check" of files.h: 0 and apply->pending, being
+ * kept; `kept` follows. -EINVAL: `report` says why; -EBUSY: another one is being kept, or is agreed
+ * on; -errno. A former one that was only ready is replaced.
  */
 _must_check_ int apply_prepare(struct apply *apply, const char *text, struct config_report *report,
 			       apply_kept_fn kept, void *userdata);

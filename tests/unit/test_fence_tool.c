@@ -157,6 +157,7 @@ static void launch(struct world *w, enum fence_verb verb)
 	if (w->pid == 0) {
 		(void)close(fds[0]);
 		task.out = fds[1];
+		task.check = fence_metadata_check;
 		_exit(fence_tool_do(&task));
 	}
 	(void)close(fds[1]);
