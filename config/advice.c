@@ -2,12 +2,60 @@
 /* What can work as it is written, but is hardly what was meant; and what an unknown key may have
  * been meant for. Nothing here finds an error. */
 #include "config/internal.h"
+#include "include/resource.h"
 #include "util/distance.h"
 #include "util/parse.h"
 
 #include <string.h>
 
 /* ---- keys that nobody knows ---- */
+
+bool config_keys_at(size_t i, struct config_keys *ret)
+{
+	static const char *const places[CONFIG_SECTION_COUNT_] = {
+		[CONFIG_FILE] = "the top level of the file",
+		[CONFIG_CLUSTER] = "cluster",
+		[CONFIG_AGENT] = "agent",
+		[CONFIG_WATCHDOG] = "watchdog in agent",
+		[CONFIG_QUORUM_DISK] = "quorum_disk",
+		[CONFIG_FENCING] = "fencing",
+		[CONFIG_DEVICE] = "devices in fencing",
+		[CONFIG_NODE] = "nodes",
+		[CONFIG_LEVEL] = "fence of nodes",
+		[CONFIG_GROUP] = "groups",
+		[CONFIG_RESOURCE] = "resources",
+		[CONFIG_EXCLUSION] = "exclusions",
+		[CONFIG_MONITOR] = "monitors",
+		[CONFIG_STORAGE] = "storage",
+		[CONFIG_OWN_SITE] = "site",
+		[CONFIG_MANAGED] = "managed",
+		[CONFIG_VOLUME] = "volumes",
+		[CONFIG_SITE] = "sites",
+		[CONFIG_PAIR] = "pairs",
+		[CONFIG_ACCOUNT] = "accounts",
+	};
+	size_t n = 0;
+
+	if (i < CONFIG_SECTION_COUNT_) {
+		*ret = (struct config_keys){(enum config_section)i, places[i], NULL,
+					    config_section_keys[i]};
+		return true;
+	}
+	i -= CONFIG_SECTION_COUNT_;
+	while (n < i && resource_types[n])
+		n++;
+	if (resource_types[n]) {
+		*ret = (struct config_keys){CONFIG_RESOURCE, places[CONFIG_RESOURCE],
+					    resource_types[n]->name, resource_types[n]->keys};
+		return true;
+	}
+	i -= n;
+	if (i >= MONITOR_TYPE_COUNT_)
+		return false;
+	*ret = (struct config_keys){CONFIG_MONITOR, places[CONFIG_MONITOR],
+				    config_monitor_types[i].name, config_monitor_types[i].keys};
+	return true;
+}
 
 /* How far a name is from that of a key; 0: it has a word more in front, or more letters behind. */
 static size_t key_distance(const char *name, const char *key)

@@ -7,55 +7,6 @@
 #include <errno.h>
 #include <string.h>
 
-/* ---- types ---- */
-
-bool config_keys_at(size_t i, struct config_keys *ret)
-{
-	static const char *const places[CONFIG_SECTION_COUNT_] = {
-		[CONFIG_FILE] = "the top level of the file",
-		[CONFIG_CLUSTER] = "cluster",
-		[CONFIG_AGENT] = "agent",
-		[CONFIG_WATCHDOG] = "watchdog in agent",
-		[CONFIG_QUORUM_DISK] = "quorum_disk",
-		[CONFIG_FENCING] = "fencing",
-		[CONFIG_DEVICE] = "devices in fencing",
-		[CONFIG_NODE] = "nodes",
-		[CONFIG_LEVEL] = "fence of nodes",
-		[CONFIG_GROUP] = "groups",
-		[CONFIG_RESOURCE] = "resources",
-		[CONFIG_EXCLUSION] = "exclusions",
-		[CONFIG_MONITOR] = "monitors",
-		[CONFIG_STORAGE] = "storage",
-		[CONFIG_OWN_SITE] = "site",
-		[CONFIG_MANAGED] = "managed",
-		[CONFIG_VOLUME] = "volumes",
-		[CONFIG_SITE] = "sites",
-		[CONFIG_PAIR] = "pairs",
-		[CONFIG_ACCOUNT] = "accounts",
-	};
-	size_t n = 0;
-
-	if (i < CONFIG_SECTION_COUNT_) {
-		*ret = (struct config_keys){(enum config_section)i, places[i], NULL,
-					    config_section_keys[i]};
-		return true;
-	}
-	i -= CONFIG_SECTION_COUNT_;
-	while (n < i && resource_types[n])
-		n++;
-	if (resource_types[n]) {
-		*ret = (struct config_keys){CONFIG_RESOURCE, places[CONFIG_RESOURCE],
-					    resource_types[n]->name, resource_types[n]->keys};
-		return true;
-	}
-	i -= n;
-	if (i >= MONITOR_TYPE_COUNT_)
-		return false;
-	*ret = (struct config_keys){CONFIG_MONITOR, places[CONFIG_MONITOR],
-				    config_monitor_types[i].name, config_monitor_types[i].keys};
-	return true;
-}
-
 static const struct config_key *keys_of_type(enum config_section section, const void *object)
 {
 	const struct resource_config *resource = object;
@@ -118,16 +69,22 @@ unsigned int config_key_line(const struct config *config, const char *name)
 
 /* ---- the key `type` ---- */
 
+/* NULL: there are fewer. */
+static const char *type_name(enum config_section section, size_t i)
+{
+	if (section == CONFIG_MONITOR)
+		return config_monitor_types[i].name;
+	return resource_types[i] ? resource_types[i]->name : NULL;
+}
+
 static int refuse_type(struct config_why *why, enum config_section section)
 {
 	char list[sizeof why->text - 32] = "";
-	struct config_keys keys;
 	int n = 0;
 
-	for (size_t i = 0; config_keys_at(i, &keys) && n < (int)sizeof list; i++)
-		if (keys.section == section && keys.type)
-			n += snprintf(list + n, sizeof list - (size_t)n, "%s\"%s\"", n ? ", " : "",
-				      keys.type);
+	for (size_t i = 0; type_name(section, i) && n < (int)sizeof list; i++)
+		n += snprintf(list + n, sizeof list - (size_t)n, "%s\"%s\"", n ? ", " : "",
+			      type_name(section, i));
 	return config_why_set(why, "must be one of %s", list);
 }
 
