@@ -93,7 +93,7 @@ static int open_files(struct agent *agent, struct durable_state *ret_state, bool
 	char error[STORE_ERROR_SIZE] = "";
 	int r;
 
-	r = places_check(&agent->host, agent->options->config_path);
+	r = places_check(config, agent->options->config_path);
 	if (r < 0)
 		return r;
 	r = store_new(&(struct store_config){.directory = config->state_directory,

@@ -157,6 +157,16 @@ static void check_field(const struct config_slot *slot, struct config_report *re
 		type->check_here(slot, report);
 }
 
+/* No service hangs on scripts: they are refused when somebody wants to run one. */
+static void check_scripts(const struct config *config, struct config_report *report)
+{
+	char why[SECRET_WHY];
+
+	if (secret_folder_check(config->script_directory, why) == -EINVAL)
+		config_report_warning(report, 0,
+				      "script_directory: %s. No script can be run from there", why);
+}
+
 /* ---- all of it ---- */
 
 void config_check_surroundings(const struct config *config, mode_t mode,
@@ -174,6 +184,7 @@ void config_check_surroundings(const struct config *config, mode_t mode,
 			"so the node keeps running. Remove power_command, which is only for tests",
 			config->power_command);
 	check_kernel(config, report);
+	check_scripts(config, report);
 	if (config->watchdog.device && access(config->watchdog.device, F_OK) < 0)
 		config_report_warning(
 			report, config->watchdog.line,

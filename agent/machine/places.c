@@ -58,20 +58,8 @@ static int check_socket(const char *path)
 	return check_folder("folder of the socket", folder);
 }
 
-/* No service hangs on scripts: they are refused when somebody wants to run one. */
-static void look_at_scripts(struct host *host)
+int places_check(const struct config *config, const char *path)
 {
-	char why[SECRET_WHY];
-
-	if (secret_folder_check(host->config->script_directory, why) != -EINVAL)
-		return;
-	log_warning("script_directory: %s. No script can be run from there", why);
-	host->warn(host, "script_directory: %s. No script can be run from there", why);
-}
-
-int places_check(struct host *host, const char *path)
-{
-	const struct config *config = host->config;
 	int r;
 
 	r = make_directory(config->state_directory, 0750);
@@ -87,7 +75,5 @@ int places_check(struct host *host, const char *path)
 		r = check_folder("run_directory", config->run_directory);
 	if (r >= 0)
 		r = check_socket(config->socket_path);
-	if (r >= 0)
-		look_at_scripts(host);
 	return r;
 }
