@@ -600,7 +600,6 @@ struct core_volume_info {
 };
 void core_volume_info(const struct core *core, uint8_t volume, struct core_volume_info *ret);
 const char *copy_state_to_string(enum copy_state state);
-const char *request_kind_to_string(enum request_kind kind);
 
 /* State of a resource on `node` by its newest vector (or our own): enum resource_state. */
 enum resource_state core_resource_state(const struct core *core, uint16_t resource, uint8_t node);

@@ -122,41 +122,6 @@ const char *final_action_to_string(enum final_action action)
 	return NAME_OF(names, action);
 }
 
-const char *request_kind_to_string(enum request_kind kind)
-{
-	static const char *const names[REQUEST_KIND_COUNT_] = {
-		[REQUEST_NONE] = "none",
-		[REQUEST_GROUP_START] = "group-start",
-		[REQUEST_GROUP_STOP] = "group-stop",
-		[REQUEST_GROUP_MOVE] = "group-move",
-		[REQUEST_NODE_START] = "node-start",
-		[REQUEST_NODE_STOP] = "node-stop",
-		[REQUEST_NODE_SHUTDOWN] = "node-shutdown",
-		[REQUEST_NODE_REBOOT] = "node-reboot",
-		[REQUEST_RESOURCE_START] = "resource-start",
-		[REQUEST_RESOURCE_STOP] = "resource-stop",
-		[REQUEST_MONITOR_SUSPEND] = "monitor-suspend",
-		[REQUEST_MONITOR_RESUME] = "monitor-resume",
-		[REQUEST_MONITOR_FAIL] = "monitor-fail",
-		[REQUEST_MONITOR_UNFAIL] = "monitor-unfail",
-		[REQUEST_CLUSTER_START] = "cluster-start",
-		[REQUEST_CLUSTER_STOP] = "cluster-stop",
-		[REQUEST_CLUSTER_SUSPEND] = "cluster-suspend",
-		[REQUEST_CLUSTER_RESUME] = "cluster-resume",
-		[REQUEST_CLUSTER_SHUTDOWN] = "cluster-shutdown",
-		[REQUEST_CLUSTER_REBOOT] = "cluster-reboot",
-		[REQUEST_RATIO_SET] = "ratio-set",
-		[REQUEST_RATIO_RESET] = "ratio-reset",
-		[REQUEST_CONFIG] = "config",
-		[REQUEST_VOLUME_PROMOTE] = "volume-promote",
-		[REQUEST_SITE_PROMOTE] = "site-promote",
-		[REQUEST_SITE_DEMOTE] = "site-demote",
-		[REQUEST_GROUP_PAUSE] = "group-pause",
-		[REQUEST_FENCE_CONFIRM] = "fence-confirm",
-	};
-	return NAME_OF(names, kind);
-}
-
 const char *event_command(uint64_t kind)
 {
 	static const char *const words[REQUEST_KIND_COUNT_] = {

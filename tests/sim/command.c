@@ -56,7 +56,7 @@ void request_issue(struct world *w, const struct token *token)
 	if (!token->value && index % 4 == 3) /* some clients have looked first (rule N4) */
 		event.request.value = w->token[index].after = newest(n, token);
 	w->counts.commands++;
-	trace(w, n->id, "command %zu: %s g%u target %u", index, request_to_string(token->kind),
+	trace(w, n->id, "command %zu: %s g%u target %u", index, event_command(token->kind),
 	      token->group, token->target);
 	depart(w, token);
 	node_event(w, n, &event);

@@ -68,11 +68,6 @@ int theme_from_string(const char *name)
 	return -1;
 }
 
-const char *request_to_string(uint8_t kind)
-{
-	return kind < REQUEST_KIND_COUNT_ ? request_kind_to_string((enum request_kind)kind) : "?";
-}
-
 static const char *role_format(uint8_t node, char buf[24])
 {
 	if (node == ROLE_COORDINATOR)
@@ -96,7 +91,7 @@ char *fault_format(const struct fault *fault, char *buf, size_t size)
 	if (fault->type == FAULT_REQUEST)
 		(void)snprintf(buf, size, "%-11s at %s: %s g%u peer=%s target=%s retries=%u",
 			       "request", role_format(fault->node, node),
-			       request_to_string(fault->kind), fault->group,
+			       event_command(fault->kind), fault->group,
 			       role_format(fault->peer, peer), role_format(fault->target, target),
 			       fault->retries);
 	return buf;

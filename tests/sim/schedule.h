@@ -254,7 +254,6 @@ const char *fault_to_string(enum fault_type type);
 const char *theme_to_string(enum theme theme);
 /* -1 if there is no such theme. */
 int theme_from_string(const char *name);
-const char *request_to_string(uint8_t kind);
 /* One line that a person understands. Returns buf. */
 char *fault_format(const struct fault *fault, char *buf, size_t size);
 

@@ -492,7 +492,6 @@ TEST(names_of_enums)
 	assert_string_equal(intent_cause_to_string(CAUSE_RESTART), "restart");
 	assert_string_equal(final_action_to_string(FINAL_IO_FENCE), "io-fence");
 	assert_string_equal(monitor_status_to_string(MONITOR_UNUSED), "unused");
-	assert_string_equal(request_kind_to_string(REQUEST_CONFIG), "config");
 	assert_string_equal(event_command(REQUEST_CONFIG), "config apply");
 	assert_string_equal(event_command(REQUEST_KIND_COUNT_), "unknown");
 	assert_string_equal(copy_state_to_string(COPY_WHOLE), "whole");
@@ -501,7 +500,7 @@ TEST(names_of_enums)
 	assert_string_equal(answer_code_to_string(ANSWER_NOT_READY), "not-ready");
 	assert_string_equal(answer_code_to_string(ANSWER_TARGET_UP), "target-up");
 	assert_string_equal(answer_code_to_string(ANSWER_UNPROVEN), "unproven");
-	assert_string_equal(request_kind_to_string(REQUEST_FENCE_CONFIRM), "fence-confirm");
+	assert_string_equal(event_command(REQUEST_FENCE_CONFIRM), "fence confirm");
 	assert_string_equal(fence_state_to_string(FENCE_CONFIRMED), "confirmed");
 	assert_string_equal(fence_check_to_string(FENCE_CHECK_DEGRADED), "degraded");
 }
@@ -548,7 +547,7 @@ TEST(names_are_complete)
 	CHECK_NAMES(resource_state_to_string, resource_state, RESOURCE_STATE_COUNT_);
 	CHECK_NAMES(monitor_status_to_string, monitor_status, MONITOR_STATUS_COUNT_);
 	CHECK_NAMES(final_action_to_string, final_action, FINAL_ACTION_COUNT_);
-	CHECK_NAMES(request_kind_to_string, request_kind, REQUEST_KIND_COUNT_);
+	CHECK_NAMES(event_command, request_kind, REQUEST_KIND_COUNT_);
 	CHECK_NAMES(answer_code_to_string, answer_code, ANSWER_CODE_COUNT_);
 	CHECK_NAMES(fence_state_to_string, fence_state, FENCE_STATE_COUNT_);
 	CHECK_NAMES(fence_check_to_string, fence_check, FENCE_CHECK_COUNT_);
