@@ -72,6 +72,7 @@ TEST(for_holdfastd)
 	config_report_add_lines(&report, lines);
 	assert_true(report.errors == 1 && reported("without resources does nothing"));
 	assert_int_equal(config_take_text("nodes = 1;", &config, &report), -EINVAL);
+	assert_non_null(strstr(config_report_brief(&report, (char[CONFIG_BRIEF_SIZE]){0}), "line"));
 	(void)config_free(config);
 }
 

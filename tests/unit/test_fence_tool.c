@@ -588,6 +588,7 @@ TEST(arguments)
 	char *argv[] = {(char[]){"--fence"}, (char[]){"n2"}, (char[]){"1"}, (char[]){"off"}, NULL};
 
 	assert_int_equal(fence_tool_main(4, argv), EX_USAGE); /* for whom? */
+	assert_int_equal(fence_test_main(4, argv), EX_USAGE);
 }
 
 /* ---- what is printed ---- */

@@ -48,6 +48,8 @@ TEST(key)
 	uint8_t a[SITE_SECRET_BYTES], b[SITE_SECRET_BYTES];
 
 	assert_int_equal(strlen(key.password), 16);
+	site_key_username(&key, again.username);
+	assert_string_equal(again.username, key.username);
 	assert_int_equal(strlen(key.username), 26);
 	assert_memory_equal(key.username, "__SF_pair_", 10);
 	assert_int_equal(site_key_parse(text, &again), 0);
