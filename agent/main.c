@@ -19,6 +19,7 @@
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -243,12 +244,17 @@ int main(int argc, char **argv)
 	struct arguments a = {.agent.config_path = CONFIG_PATH, .argv = argv};
 
 	log_set_name("holdfastd");
+	(void)signal(SIGCHLD, SIG_DFL); /* if it were ignored, no child could be waited for */
 	if (file_open_standard() < 0)
 		return AGENT_EXIT_FAILURE;
 	/* The agent must not look for a program, since a disk may hang: this child of it does. */
 	if (argc > 1 && strcmp(argv[1], "--script") == 0) {
 		become_once(argv);
 		return SCRIPT_REFUSAL_EXEC;
+	}
+	if (argc > 1 && strcmp(argv[1], "--fence") == 0 && strcmp(argv[argc - 1], "test") == 0) {
+		become_once(argv);
+		return AGENT_EXIT_FAILURE;
 	}
 	for (size_t i = 0; argc > 1 && i < sizeof tools / sizeof *tools; i++)
 		if (strcmp(argv[1], tools[i].option) == 0)

@@ -74,7 +74,8 @@ static int read_config(struct agent *agent)
 
 	if (!report)
 		return -ENOMEM;
-	r = agent_load_config(agent->options->config_path, &agent->host.config, report, &text);
+	r = agent_load_config(agent->options->config_path, true, &agent->host.config, report,
+			      &text);
 	if (r < 0)
 		return r;
 	r = find_self(agent);
@@ -92,7 +93,7 @@ static int open_files(struct agent *agent, struct durable_state *ret_state, bool
 	char error[STORE_ERROR_SIZE] = "";
 	int r;
 
-	r = places_check(&agent->host, agent->options->config_path);
+	r = places_check(config, agent->options->config_path);
 	if (r < 0)
 		return r;
 	r = store_new(&(struct store_config){.directory = config->state_directory,

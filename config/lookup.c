@@ -1,61 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Questions to the tables of keys: those of a section, and those of a type. */
 #include "config/internal.h"
-#include "util/distance.h"
 #include "include/resource.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
-
-/* ---- types ---- */
-
-bool config_keys_at(size_t i, struct config_keys *ret)
-{
-	static const char *const places[CONFIG_SECTION_COUNT_] = {
-		[CONFIG_FILE] = "the top level of the file",
-		[CONFIG_CLUSTER] = "cluster",
-		[CONFIG_AGENT] = "agent",
-		[CONFIG_WATCHDOG] = "watchdog in agent",
-		[CONFIG_QUORUM_DISK] = "quorum_disk",
-		[CONFIG_FENCING] = "fencing",
-		[CONFIG_DEVICE] = "devices in fencing",
-		[CONFIG_NODE] = "nodes",
-		[CONFIG_LEVEL] = "fence of nodes",
-		[CONFIG_GROUP] = "groups",
-		[CONFIG_RESOURCE] = "resources",
-		[CONFIG_EXCLUSION] = "exclusions",
-		[CONFIG_MONITOR] = "monitors",
-		[CONFIG_STORAGE] = "storage",
-		[CONFIG_OWN_SITE] = "site",
-		[CONFIG_MANAGED] = "managed",
-		[CONFIG_VOLUME] = "volumes",
-		[CONFIG_SITE] = "sites",
-		[CONFIG_PAIR] = "pairs",
-		[CONFIG_ACCOUNT] = "accounts",
-	};
-	size_t n = 0;
-
-	if (i < CONFIG_SECTION_COUNT_) {
-		*ret = (struct config_keys){(enum config_section)i, places[i], NULL,
-					    config_section_keys[i]};
-		return true;
-	}
-	i -= CONFIG_SECTION_COUNT_;
-	while (n < i && resource_types[n])
-		n++;
-	if (resource_types[n]) {
-		*ret = (struct config_keys){CONFIG_RESOURCE, places[CONFIG_RESOURCE],
-					    resource_types[n]->name, resource_types[n]->keys};
-		return true;
-	}
-	i -= n;
-	if (i >= MONITOR_TYPE_COUNT_)
-		return false;
-	*ret = (struct config_keys){CONFIG_MONITOR, places[CONFIG_MONITOR],
-				    config_monitor_types[i].name, config_monitor_types[i].keys};
-	return true;
-}
 
 static const struct config_key *keys_of_type(enum config_section section, const void *object)
 {
@@ -108,21 +58,6 @@ struct config_slot config_slot(const struct config *config, enum config_section 
 				    .field = config_field(key, at)};
 }
 
-void config_check_fields(const struct config *config, enum config_section section,
-			 config_field_check *check, struct config_report *report)
-{
-	const void *object;
-
-	for (size_t i = 0; (object = config_object(config, section, i)); i++)
-		for (const struct config_key *key = NULL;
-		     (key = config_key_next(section, object, key));) {
-			struct config_slot slot = config_slot(config, section, key, object);
-
-			if (key->type)
-				check(&slot, report);
-		}
-}
-
 unsigned int config_key_line(const struct config *config, const char *name)
 {
 	const struct config_key *key = config_key_find(CONFIG_CLUSTER, config, name);
@@ -132,70 +67,24 @@ unsigned int config_key_line(const struct config *config, const char *name)
 	return config->key_line[i];
 }
 
-/* ---- keys that nobody knows ---- */
-
-/* How far a name is from that of a key; 0: it has a word more in front, or more letters behind. */
-static size_t distance(const char *name, const char *key)
-{
-	size_t n = strlen(name), whole = strlen(key);
-
-	if (whole > n + 1 && key[whole - n - 1] == '_' && strcmp(key + whole - n, name) == 0)
-		return 0;
-	return n > 3 && strncmp(key, name, n) == 0 ? 1 : 1 + edit_distance(name, key);
-}
-
-/* Where else there is a key of this name, best with the same kind of objects. */
-static bool find_elsewhere(enum config_section section, const char *name, struct config_keys *ret)
-{
-	struct config_keys keys;
-	bool found = false;
-
-	for (size_t i = 0; config_keys_at(i, &keys); i++)
-		for (const struct config_key *key = keys.keys; key->name; key++)
-			if (strcmp(key->name, name) == 0 && keys.section < CONFIG_MANAGED &&
-			    (!found || ret->section == CONFIG_FILE ||
-			     (keys.section == section && ret->section != section))) {
-				*ret = keys;
-				found = true;
-			}
-	return found;
-}
-
-void config_advise(enum config_section section, const void *object, const char *name,
-		   char ret[CONFIG_ADVICE_SIZE])
-{
-	const struct config_key *best = NULL;
-	size_t least = strlen(name) / 3 + 3;
-	struct config_keys other;
-
-	for (const struct config_key *key = NULL; (key = config_key_next(section, object, key));)
-		if (distance(name, key->name) < least) {
-			best = key;
-			least = distance(name, key->name);
-		}
-	/* the same name elsewhere tells more than one that is only like it */
-	if ((!best || least > 0) && find_elsewhere(section, name, &other))
-		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "This key belongs to %s%s%s%s", other.place,
-			       other.type ? " of type \"" : "", other.type ? other.type : "",
-			       other.type ? "\"" : "");
-	else if (best)
-		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "Did you mean \"%s\"?", best->name);
-	else
-		(void)snprintf(ret, CONFIG_ADVICE_SIZE, "All keys are listed in holdfast.conf(5)");
-}
-
 /* ---- the key `type` ---- */
+
+/* NULL: there are fewer. */
+static const char *type_name(enum config_section section, size_t i)
+{
+	if (section == CONFIG_MONITOR)
+		return config_monitor_types[i].name;
+	return resource_types[i] ? resource_types[i]->name : NULL;
+}
 
 static int refuse_type(struct config_why *why, enum config_section section)
 {
 	char list[sizeof why->text - 32] = "";
-	struct config_keys keys;
 	int n = 0;
 
-	for (size_t i = 0; config_keys_at(i, &keys) && n < (int)sizeof list; i++)
-		if (keys.section == section && keys.type)
-			n += snprintf(list + n, sizeof list - (size_t)n, "%s\"%s\"", n ? ", " : "",
-				      keys.type);
+	for (size_t i = 0; type_name(section, i) && n < (int)sizeof list; i++)
+		n += snprintf(list + n, sizeof list - (size_t)n, "%s\"%s\"", n ? ", " : "",
+			      type_name(section, i));
 	return config_why_set(why, "must be one of %s", list);
 }
 

@@ -2,7 +2,8 @@
 /* What is done to a level, and what counts (rule X7a). Every doubt is "failed". */
 #include "fence/tool.h"
 
-#include "include/advice.h"
+#include "include/config_key.h"
+#include "include/config_take.h"
 #include "util/clock.h"
 #include "util/log.h"
 #include "util/parse.h"
@@ -326,8 +327,8 @@ static bool test(struct level *level)
 		refusal = fence_metadata_refusal(level->meta, work->unit[i].device);
 		if (refusal)
 			take_problem(refusal, &found);
-		fence_metadata_check(level->meta, work->unit[i].device, work->unit[i].plug ? 2 : 0,
-				     take_problem, &found);
+		level->task->check(level->meta, work->unit[i].device, work->unit[i].plug ? 2 : 0,
+				   take_problem, &found);
 		ok = ok && work->result[i].ok;
 		fence_work_say(work, i, "metadata");
 	}
@@ -396,7 +397,7 @@ static bool carry_out(struct level *level)
 	case FENCE_VERB_DIAG:
 		return interrupt(level, FENCE_META_DIAG);
 	case FENCE_VERB_TEST:
-		return test(level);
+		return level->task->check && test(level);
 	case FENCE_VERB_STATUS:
 		return look(level);
 	case FENCE_VERB_CHECK: /* finds a device whose `off` would not count, in good time */
@@ -549,7 +550,7 @@ static int find(const char *what, const char *name, int index)
 	return index;
 }
 
-static int make_task(char **argv, const struct config *config, struct fence_task *ret)
+static int make_task(char **argv, const struct config *config, struct fence_task *task)
 {
 	int self = find("node", argv[SELF], config_find_node(config, argv[SELF]));
 	int target = find("node", argv[TARGET], config_find_node(config, argv[TARGET]));
@@ -562,41 +563,41 @@ static int make_task(char **argv, const struct config *config, struct fence_task
 		log_err("node %s has no level %s of fencing devices", argv[TARGET], argv[LEVEL]);
 		return -EINVAL;
 	}
-	*ret = (struct fence_task){.config = config,
-				   .self = (uint8_t)self,
-				   .target = (uint8_t)target,
-				   .level = (uint8_t)(level - 1),
-				   .verb = (enum fence_verb)verb,
-				   .out = STDOUT_FILENO};
+	task->config = config;
+	task->self = (uint8_t)self;
+	task->target = (uint8_t)target;
+	task->level = (uint8_t)(level - 1);
+	task->verb = (enum fence_verb)verb;
+	task->out = STDOUT_FILENO;
 	return 0;
 }
 
-static const char *first_error(const struct config_report *report, int error)
-{
-	for (size_t i = 0; i < report->n; i++)
-		if (!report->problem[i].warning)
-			return report->problem[i].text;
-	return strerror(-error);
-}
-
-int fence_tool_main(int argc, char **argv)
+int fence_tool_run(int argc, char **argv, fence_metadata_check_fn *check_fn)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
 	struct config *config = NULL;
-	struct fence_task task;
+	char why[CONFIG_BRIEF_SIZE];
+	struct fence_task task = {.check = check_fn};
 	int r, code = EX_USAGE;
 
 	if (!report || argc != ARGUMENTS || strcmp(argv[1], "--config") != 0 ||
 	    strcmp(argv[3], "--node") != 0)
 		return EX_USAGE;
-	r = config_take_file(argv[CONFIG], &config, report, &text);
+	r = config_text_load(argv[CONFIG], &text, &(mode_t){0}, report);
+	if (r >= 0) /* the text in force, so it has been checked */
+		r = config_take_text(text, &config, report);
 	if (r < 0) {
-		log_err("%s: %s", argv[CONFIG], first_error(report, r));
+		log_err("%s: %s", argv[CONFIG], config_report_brief(report, why));
 		return EX_CONFIG;
 	}
 	if (make_task(argv, config, &task) >= 0)
 		code = fence_tool_do(&task);
 	(void)config_free(config);
 	return code;
+}
+
+int fence_tool_main(int argc, char **argv)
+{
+	return fence_tool_run(argc, argv, NULL);
 }

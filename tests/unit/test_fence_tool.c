@@ -157,6 +157,7 @@ static void launch(struct world *w, enum fence_verb verb)
 	if (w->pid == 0) {
 		(void)close(fds[0]);
 		task.out = fds[1];
+		task.check = fence_metadata_check;
 		_exit(fence_tool_do(&task));
 	}
 	(void)close(fds[1]);
@@ -587,6 +588,7 @@ TEST(arguments)
 	char *argv[] = {(char[]){"--fence"}, (char[]){"n2"}, (char[]){"1"}, (char[]){"off"}, NULL};
 
 	assert_int_equal(fence_tool_main(4, argv), EX_USAGE); /* for whom? */
+	assert_int_equal(fence_test_main(4, argv), EX_USAGE);
 }
 
 /* ---- what is printed ---- */
