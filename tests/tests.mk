@@ -88,6 +88,8 @@ check-volume: $(PROGRAMS) ## replicated volumes on two nodes, against a stand-in
 check-e2e: $(PROGRAMS) $(B)/test/fence_pdu ## real agents in network namespaces (root)
 	$(needs) check
 	$(Q)BUILD=$(B) tests/e2e/run
+troubled: ## all of check-e2e while managers are killed, frozen and starved by chance, 19 min: make troubled [SEED=1]
+	$(Q)TROUBLE=$(or $(SEED),1) $(MAKE) --no-print-directory check-e2e
 cuts: $(PROGRAMS) ## every set of directed cuts between three real agents, 6 min: make cuts [JOBS=5] [CASES="--firewall lease:n2:12"]
 	$(needs) check
 	$(Q)BUILD=$(B) JOBS=$(JOBS) tests/e2e/cuts $(CASES)
@@ -198,5 +200,5 @@ check: ##! every test, in about 30 minutes; one part: make check-unit, ...
 	$(Q)BUILD=$(B) tests/check
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
-.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-fresh cmocka quick lab check-vm check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
+.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-fresh cmocka quick lab check-vm check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e troubled cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
 .SECONDARY:
