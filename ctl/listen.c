@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,12 +12,49 @@
 
 /* Socket files: created beside nobody else, removed only if they are still ours. */
 
-#define BACKLOG 64
+#define BACKLOG	 64
+#define HURRY_NS 1000000
+
+#ifndef SO_PASSRIGHTS
+#define SO_PASSRIGHTS 83 /* asm-generic/socket.h of Linux 6.16 */
+#endif
 
 struct lock {
 	int fd; /* -1: not held */
 	char path[sizeof(((struct sockaddr_un *)NULL)->sun_path) + 8];
 };
+
+/* ---- descriptors that clients attach ---- */
+
+static void on_hurry(int)
+{
+}
+
+struct ctl_hurry ctl_hurry_begin(bool needed)
+{
+	const struct sigaction action = {.sa_handler = on_hurry, .sa_flags = SA_RESTART};
+	const struct itimerspec again = {.it_value.tv_nsec = HURRY_NS,
+					 .it_interval.tv_nsec = HURRY_NS};
+	struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGURG};
+	struct ctl_hurry hurry = {.on = false};
+
+	hurry.on = needed && sigaction(SIGURG, &action, NULL) == 0 &&
+		   timer_create(CLOCK_MONOTONIC, &event, &hurry.timer) == 0;
+	if (hurry.on)
+		(void)timer_settime(hurry.timer, 0, &again, NULL);
+	return hurry;
+}
+
+void ctl_hurry_end(const struct ctl_hurry *hurry)
+{
+	int error = errno;
+
+	if (hurry->on)
+		(void)timer_delete(hurry->timer);
+	errno = error;
+}
+
+/* ---- socket files ---- */
 
 int ctl_address(const char *path, struct sockaddr_un *ret)
 {
@@ -125,6 +163,7 @@ int ctl_listener_open(struct ctl_listener *listener, const char *path)
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return -errno;
+	(void)setsockopt(fd, SOL_SOCKET, SO_PASSRIGHTS, &(int){0}, sizeof(int));
 	if (bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0)
 		return -errno;
 	/* Everybody may knock: who may do what is decided by the peer's credentials. */
@@ -140,6 +179,7 @@ int ctl_listener_open(struct ctl_listener *listener, const char *path)
 
 void ctl_listener_close(struct ctl_listener *listener)
 {
+	_ctl_hurry_ struct ctl_hurry hurry = ctl_hurry_begin(listener->fd >= 0);
 	struct stat st;
 
 	if (listener->fd < 0)

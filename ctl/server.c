@@ -51,13 +51,27 @@ struct ctl_server {
 
 /* ---- one client ---- */
 
+static void close_client(int fd, uid_t uid)
+{
+	_ctl_hurry_ struct ctl_hurry hurry = ctl_hurry_begin(uid != 0);
+
+	(void)close(fd);
+}
+
+static ssize_t receive(const struct ctl_conn *conn, void *buf, size_t n)
+{
+	_ctl_hurry_ struct ctl_hurry hurry = ctl_hurry_begin(conn->session.peer.uid != 0);
+
+	return recv(conn->fd, buf, n, MSG_DONTWAIT);
+}
+
 static void conn_free(struct ctl_conn *conn)
 {
 	ctl_session_done(&conn->session);
 	conn->io = sd_event_source_disable_unref(conn->io);
 	conn->turn = sd_event_source_disable_unref(conn->turn);
 	conn->slow = sd_event_source_disable_unref(conn->slow);
-	cleanup_closep(&conn->fd);
+	close_client(conn->fd, conn->session.peer.uid);
 	LIST_REMOVE(conn, others);
 	free(conn);
 }
@@ -103,7 +117,7 @@ static int conn_read(struct ctl_conn *conn)
 
 	if (room == 0 || conn->end_of_input)
 		return 0;
-	n = recv(conn->fd, buf, room < sizeof(buf) ? room : sizeof(buf), MSG_DONTWAIT);
+	n = receive(conn, buf, room < sizeof(buf) ? room : sizeof(buf));
 	if (n < 0)
 		return errno == EAGAIN || errno == EINTR ? 0 : -errno;
 	if (n == 0) {
@@ -287,7 +301,7 @@ static int conn_new(struct ctl_server *server, int fd, const struct ctl_peer *pe
 	int r;
 
 	if (!conn) {
-		(void)close(fd);
+		close_client(fd, peer->uid);
 		return -ENOMEM;
 	}
 	conn->server = server;
@@ -386,6 +400,7 @@ static int accept_one(struct ctl_server *server)
 		make_room(server, &peer);
 	if (!has_slot(server, &peer)) {
 		turn_away(fd);
+		close_client(TAKE_FD(fd), peer.uid);
 		return 0;
 	}
 	return conn_new(server, TAKE_FD(fd), &peer);

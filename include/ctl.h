@@ -17,6 +17,7 @@
 #include <sys/types.h>
 #include <sys/un.h>
 #include <systemd/sd-event.h>
+#include <time.h>
 
 #define CTL_SOCKET_PATH	    "/run/holdfast/agent.sock"
 #define CTL_PEER_SOCKET	    "peer.sock" /* beside it: the way to the agents of other nodes */
@@ -152,6 +153,20 @@ struct ctl_listener {
 	dev_t dev;
 	ino_t ino;
 };
+
+/*
+ * A client can attach descriptors to what he sends. Whoever reads that, or closes the connection,
+ * may be the last to have them, and then waits in the kernel for as long as the client likes. From
+ * Linux 6.16 on a listener refuses them. For older kernels: while this thread is in a hurry, a
+ * signal (SIGURG) ends each such wait within a millisecond. Not `needed`: nothing is done.
+ */
+struct ctl_hurry {
+	bool on;
+	timer_t timer;
+};
+struct ctl_hurry ctl_hurry_begin(bool needed);
+void ctl_hurry_end(const struct ctl_hurry *hurry); /* keeps errno */
+#define _ctl_hurry_ _cleanup_(ctl_hurry_end)
 
 /* A socket address for `path`: -ENAMETOOLONG, -EINVAL (empty). */
 _must_check_ int ctl_address(const char *path, struct sockaddr_un *ret);

@@ -67,7 +67,7 @@ static int serve(void)
 			break;
 		begin(&question, message, (size_t)n, parcel);
 		while (parcel.n > 0)
-			(void)close(parcel.fd[--parcel.n]);
+			let_go(parcel.fd[--parcel.n]);
 	}
 	shortcut_close();
 	return 0;

@@ -73,6 +73,8 @@ _Noreturn void question_answer(struct question *q, int line, int client);
 
 /* ---- shortcut.c: the status without holdfastd ---- */
 
+/* Closes a client's connection in the process that lasts, which he must not hold up. */
+void let_go(int client);
 /* Listens, once the configuration is known. A failure is logged, and there is no second try. */
 void shortcut_open(const struct question *q);
 /* Serves clients until holdfastd has sent something, or has ended. */

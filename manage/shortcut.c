@@ -18,14 +18,21 @@
 #define LIFE_S	  1 /* of each: its client has given up by then */
 
 static struct ctl_listener listener = {.fd = -1};
+static bool tried; /* to listen */
 
 /* Of each process a pipe, which ends with it. */
 static struct pollfd processes[PROCESSES];
 static size_t n_processes;
 
+void let_go(int client)
+{
+	_ctl_hurry_ struct ctl_hurry hurry = ctl_hurry_begin(true);
+
+	(void)close(client);
+}
+
 void shortcut_open(const struct question *q)
 {
-	static bool tried;
 	struct sockaddr_un address;
 	int r;
 
@@ -68,20 +75,25 @@ static _Noreturn void answer(struct question *q, int client)
 
 static void accept_client(struct question *q)
 {
-	_cleanup_close_ int client = accept4(listener.fd, NULL, NULL, SOCK_NONBLOCK);
+	int client = accept4(listener.fd, NULL, NULL, SOCK_NONBLOCK);
 	struct ctl_peer peer;
 	int life[2];
 
-	if (client < 0 && errno != EAGAIN && errno != ECONNABORTED && errno != EINTR)
+	if (client < 0 && errno != EAGAIN && errno != ECONNABORTED && errno != EINTR) {
 		shortcut_close(); /* out of descriptors or memory: poll() would never wait again */
-	if (client < 0 || ctl_peer_read(client, look_groups(), &peer) < 0 ||
-	    peer.access < CTL_ACCESS_VIEW || pipe(life) < 0)
+		tried = false;
+	}
+	if (client < 0)
 		return;
-	look_ahead(q);
-	processes[n_processes++] = (struct pollfd){.fd = life[0]};
-	if (fork() == 0)
-		answer(q, client);
-	(void)close(life[1]);
+	if (ctl_peer_read(client, look_groups(), &peer) >= 0 && peer.access >= CTL_ACCESS_VIEW &&
+	    pipe(life) == 0) {
+		look_ahead(q);
+		processes[n_processes++] = (struct pollfd){.fd = life[0]};
+		if (fork() == 0)
+			answer(q, client);
+		(void)close(life[1]);
+	}
+	let_go(client);
 }
 
 void shortcut_serve(struct question *q)

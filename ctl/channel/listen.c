@@ -135,6 +135,7 @@ static int start_client(struct channel *channel, int fd, const struct ctl_peer *
 
 static int accept_client(struct channel *channel)
 {
+	struct ctl_hurry hurry;
 	struct ctl_peer peer;
 	int r, fd = accept4(channel->clients.fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
@@ -145,7 +146,10 @@ static int accept_client(struct channel *channel)
 		(void)close(fd);
 		return r;
 	}
-	return start_client(channel, fd, &peer);
+	hurry = ctl_hurry_begin(peer.uid != 0);
+	r = start_client(channel, fd, &peer);
+	ctl_hurry_end(&hurry);
+	return r;
 }
 
 static int on_client(sd_event_source *source, int, uint32_t, void *userdata)

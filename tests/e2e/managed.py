@@ -1,10 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The manager (docs/manager.md) may hang, starve and die: no service or failover depends on it, and who asks gets his answer from the next one."""
+import contextlib
 import json
 import os
 import random
+import re
 import shutil
 import signal
+import socket
 import subprocess
 
 import scenarios
@@ -57,6 +60,13 @@ def read_shortcut(path, uid=0):
     return int(subprocess.run(['/usr/bin/python3', '-c', code, name], cwd=folder, user=uid, group=uid, extra_groups=[], capture_output=True, check=True).stdout)
 
 
+def takes_descriptors(path):
+    with socket.socket(socket.AF_UNIX) as s, open(os.devnull, 'rb') as null, contextlib.suppress(PermissionError):
+        s.connect(path)
+        return socket.send_fds(s, [b' '], [null.fileno()]) > 0
+    return False
+
+
 def status_shortcut(tag):
     """`holdfast status` needs no connection to the agent, and yet tells nothing old, nothing to strangers, and nothing for an agent that hangs."""
     with Cluster(tag=tag).up() as c:
@@ -77,6 +87,9 @@ def status_shortcut(tag):
 
         c.wait('a status for root', lambda: read_shortcut(f'{path}.status') > 0)
         check(read_shortcut(f'{path}.status', 65534) == 0, 'a stranger got something')
+
+        if tuple(map(int, re.findall(r'\d+', os.uname().release)[:2])) >= (6, 16):
+            check(not takes_descriptors(path), 'the agent takes descriptors from clients')
 
         os.rename(path, f'{path}.away')
         os.mknod(path)

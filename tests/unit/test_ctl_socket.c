@@ -2,6 +2,8 @@
 /* The files of sockets, and the client that blocks. */
 #include "tests/unit/ctl_world.h"
 
+#include <poll.h>
+
 /* ---- the socket file ---- */
 
 TEST(socket_file, setup, teardown)
@@ -69,6 +71,7 @@ TEST(bad_paths, setup, teardown)
 TEST(local_sockets, setup, teardown)
 {
 	struct ctl_listener listener, second;
+	struct ctl_hurry hurry;
 	struct ctl_groups groups = {0};
 	struct sockaddr_un address, beside;
 	struct ctl_peer peer;
@@ -77,6 +80,10 @@ TEST(local_sockets, setup, teardown)
 	assert_int_equal(ctl_peer_path(path, &beside), 0);
 	assert_int_equal(strncmp(beside.sun_path, path, strlen(directory)), 0);
 	assert_string_equal(strrchr(beside.sun_path, '/'), "/" CTL_PEER_SOCKET);
+	hurry = ctl_hurry_begin(true);
+	assert_int_equal(poll(NULL, 0, 60000), -1); /* no wait lasts */
+	ctl_hurry_end(&hurry);
+	assert_int_equal(poll(NULL, 0, 5), 0);
 	assert_int_equal(ctl_shortcut_path("agent.sock", &address), 0);
 	assert_string_equal(address.sun_path, "agent.sock.status");
 	assert_null(ctl_client_shortcut(path));
