@@ -75,6 +75,19 @@ static int check(char *const *, char *text)
 	return lines && answer(lines, strlen(lines)) >= 0 ? 0 : fail("no memory");
 }
 
+static bool has_error(const char *text, char why[static CONFIG_BRIEF_SIZE])
+{
+	static struct config_report report;
+	struct config *config = NULL;
+
+	if (config_load_text("the new file", text, &config, &report) >= 0) {
+		(void)config_free(config);
+		return false;
+	}
+	(void)config_report_brief(&report, why);
+	return true;
+}
+
 /* ---- keep, forget ---- */
 
 bool etcd_answers(const struct config *config, char why[static ETCD_TEXT_SIZE])
@@ -199,9 +212,14 @@ static char *look_around(const char *text, unsigned int deciders, const struct p
 
 static int keep_and_look(char *const *args, const char *text, const struct past *past)
 {
+	char why[CONFIG_BRIEF_SIZE];
 	_cleanup_free_ char *found = NULL;
-	int r = put(args[0], CONFIG_PENDING, text);
+	int r;
 
+	/* It was checked, but before this node's own watchdog and paths were put in. */
+	if (has_error(text, why))
+		return fail("%s", why);
+	r = put(args[0], CONFIG_PENDING, text);
 	if (r < 0)
 		return fail("cannot write %s in %s: %s", CONFIG_PENDING, args[0], strerror(-r));
 	found = look_around(text, (unsigned int)strtoul(args[1], NULL, 10), past);
@@ -395,13 +413,10 @@ static int fetch_all(struct ctl_client *client, const char *hash, FILE *out)
 
 static int answer_checked(const char *text, size_t n)
 {
-	static struct config_report report;
-	struct config *config = NULL;
 	char why[CONFIG_BRIEF_SIZE];
 
-	if (config_load_text("the new file", text, &config, &report) < 0)
-		return fail("%s", config_report_brief(&report, why));
-	(void)config_free(config);
+	if (has_error(text, why))
+		return fail("%s", why);
 	return answer(text, n) < 0 ? fail("no memory") : 0;
 }
 

@@ -436,6 +436,27 @@ def config_away(tag):
         return 'caught up over two changes; by hand: shown'
 
 
+def config_wrong_here(tag):
+    """A node that was away does not take what is an error only with its own watchdog."""
+    with Configured(tag=tag).up(start=False) as c:
+        own = 'watchdog = {{ device = "{}"; timeout = "60s"; }}; key_file'
+        texts = {n: c.config_text(n).replace('key_file', own.format('/dev/none' if n != 'n3' else '/dev/none3')) for n in c.names}
+        for n in c.names:
+            c.write_config(n, texts[n])
+            c.start(n)
+        c.wait_stable()
+        c.wait_channels()
+        c.kill_agent('n3')
+        c.wait_members('n1', ['n1', 'n2'])
+        c.apply(texts['n1'] + 'monitors = ( { name = "own"; type = "userspace"; interval = "1s"; timeout = "60s"; watchdog = "/dev/none3"; } );')
+        c.settled(1, ['n1', 'n2'])
+        c.start('n3')
+        c.wait('n3 to say why not', lambda: 'already used by holdfastd' in ((c.status('n3') or {}).get('config_problem') or ''))
+        with open(f'{c.dir}/n3/conf', encoding='utf-8') as f:
+            check(f.read() == texts['n3'], 'its file was replaced')
+        return 'refused, and said'
+
+
 def config_interrupted(tag):
     """A server that dies between the two steps has it when it comes back; two operators cannot mix theirs."""
     with Configured(tag=tag).up() as c:
@@ -554,5 +575,5 @@ def commands_cut(tag):
         return 'small segments, and a word in time'
 
 
-ALL = [other_hosts, commands_cut, config_apply, config_stop_groups, config_unheard, config_restarted, config_read_only, config_given_up, config_killed, config_at_once, config_bad_node, config_order_refused, config_edited, config_warned, config_away,
+ALL = [other_hosts, commands_cut, config_apply, config_stop_groups, config_unheard, config_restarted, config_read_only, config_given_up, config_killed, config_at_once, config_bad_node, config_order_refused, config_edited, config_warned, config_away, config_wrong_here,
        config_interrupted, config_stopped_cluster]
