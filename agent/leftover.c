@@ -2,6 +2,7 @@
 /* What a former agent left on this machine: addresses on interfaces, programs that may run. */
 #include "agent/leftover.h"
 
+#include "agent/files/files.h"
 #include "agent/machine/kernel.h"
 #include "agent/resume.h"
 
@@ -86,45 +87,54 @@ static bool agent_answers(const char *socket_path)
 	       (connect(fd, (struct sockaddr *)&address, sizeof address) == 0 || errno == EAGAIN);
 }
 
-/* Without a configuration the mark that the kernel keeps with an address has to do. */
-int agent_cleanup(const char *config_path)
+/* `config` NULL: the mark that the kernel keeps with an address has to do. */
+static int remove_addresses(const struct config *config)
 {
-	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-	_cleanup_free_ char *text = NULL;
-	struct config *config = NULL;
 	struct net *net = NULL;
-	bool unchecked;
-	int loaded, r;
+	int r = net_new(&net);
 
-	if (!report)
-		return -ENOMEM;
-	loaded = agent_load_config(config_path, true, &config, report, &text);
-	/* Without holdfast-once no next agent starts, but the addresses have to go. */
-	unchecked = loaded == -ENOEXEC;
-	if (unchecked && !config) {
-		free(TAKE_PTR(text));
-		loaded = agent_load_config(config_path, false, &config, report, &text);
-	}
-	if (agent_answers(config ? config->socket_path : CTL_SOCKET_PATH)) {
-		log_err("holdfastd is running on this node and manages its floating IPs itself");
-		(void)config_free(config);
-		return -EBUSY;
-	}
-	if (config && !unchecked && resume_is_due(config->run_directory)) {
-		log_notice("the floating IPs stay until the next holdfastd takes them over");
-		(void)config_free(config);
-		return 0;
-	}
-	r = net_new(&net);
 	if (r >= 0)
 		r = config ? clean_addresses(net, config) : net_clean(net, NULL, 0);
-	if (r >= 0)
-		kernel_forget();
 	if (r < 0)
 		log_err("cannot remove the floating IPs: %s", strerror(-r));
 	else if (r > 0)
 		log_notice("removed %d floating IP%s", r, r == 1 ? "" : "s");
 	(void)net_free(net);
+	return r;
+}
+
+int agent_cleanup(const char *config_path)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = NULL;
+	struct config *config = NULL;
+	int loaded, checked, r = 0;
+	bool resumes;
+
+	if (!report)
+		return -ENOMEM;
+	loaded = agent_load_config(config_path, false, &config, report, &text);
+	if (agent_answers(config ? config->socket_path : CTL_SOCKET_PATH)) {
+		log_err("holdfastd is running on this node and manages its floating IPs itself");
+		(void)config_free(config);
+		return -EBUSY;
+	}
+	resumes = config && resume_is_due(config->run_directory);
+	if (config && !resumes) /* those with a mark need not wait for the check */
+		(void)remove_addresses(NULL);
+	checked = config ? files_check_now(config_path, text, report) : 0;
+	if (checked == -EINVAL) { /* it could name any address of this machine */
+		config_report_log(report, config_path);
+		config = config_free(config);
+		loaded = checked;
+	}
+	if (resumes && checked >= 0) { /* else no next agent starts */
+		log_notice("the floating IPs stay until the next holdfastd takes them over");
+	} else {
+		r = remove_addresses(config);
+		if (r >= 0)
+			kernel_forget();
+	}
 	(void)config_free(config);
 	return r < 0 ? r : loaded < 0 ? loaded : 0;
 }
