@@ -4,7 +4,7 @@
 
 /*
  * The daemon's own state and the calls between its files: start.c builds it, loop.c waits for
- * descriptors and the one timer, step.c feeds the core and carries out its actions, resource.c
+ * descriptors and the one timer, feeds the core and carries out its actions, resource.c
  * serves the drivers of resources, record.c keeps events, api/ is the door for clients.
  */
 
@@ -123,6 +123,8 @@ struct agent *agent_free(struct agent *agent);
 int agent_cleanup(const char *config_path);
 
 /* loop.c */
+/* What modules need to post events to the core; before any of them runs. */
+int step_init(struct agent *agent);
 int loop_init(struct agent *agent);
 /* The first turn. */
 void loop_begin(struct agent *agent);
@@ -135,16 +137,6 @@ void loop_beat(struct agent *agent);
 
 /* wait.c: the loop itself, until the agent ends. Returns the exit code. */
 int wait_run(struct agent *agent);
-
-/* step.c */
-int step_init(struct agent *agent);
-/* Steps everything queued, and what comes of it, until nothing is left. */
-void step_settle(struct agent *agent);
-/* The same with one event first, which may point to data of the caller. */
-void step_now(struct agent *agent, const struct core_event *event);
-/* Adds the floating IPs that were started since, all together. */
-void step_add_addresses(struct agent *agent);
-void step_store_answered(struct agent *agent, const struct store_answer *answer);
 
 /* swap.c: puts what the cluster has agreed on in the place of the configuration in force, if it is
  * due: between two steps, with no event in the queue. True: the core is a new one. */

@@ -33,7 +33,7 @@ struct apply {
 	struct host *host;
 	struct files *files;
 	const struct net *net; /* set by who made it */
-	bool lasts;	       /* by step.c: what runs here would outlive this process (K16) */
+	bool lasts;	       /* by loop.c: what runs here would outlive this process (K16) */
 
 	/* in force */
 	char path[PATH_MAX]; /* of the configuration file */

@@ -42,7 +42,7 @@ void kernel_power_on(struct world *w, struct node *n);
 void kernel_take_over(struct world *w, struct node *n);
 /* Its agent goes by other votes (rule J3). */
 void kernel_regrouped(struct node *n);
-/* The agent's glue: what agent/step.c does with the map. */
+/* The agent's glue: what agent/loop.c does with the map. */
 void kernel_sent(struct world *w, struct node *n, uint64_t sequence);
 void kernel_beat(struct world *w, struct node *n);
 void kernel_lease(struct world *w, struct node *n, const struct core_action *action);
