@@ -9,8 +9,9 @@
  *
  *   check                       answers the problems of the text (config_report_to_lines()). The
  *                               agent reads a text only if no error is among them
- *   keep DIRECTORY DECIDERS     text -> DIRECTORY/config.pending; answers what it found, also of
- *                               those of enum config_decider, which are asked (rule C8)
+ *   keep DIRECTORY DECIDERS     text -> DIRECTORY/config.pending, unless it has errors; answers
+ *                               what it found, also of those of enum config_decider, which are
+ *                               asked (rule C8)
  *   keep DIRECTORY DECIDERS GENERATION
  *                               the same, and warns of an old copy (rule C9): behind the text, each
  *                               after a NUL, stand the one in force and the one before that

@@ -123,9 +123,10 @@ TEST(keep_and_forget, setup, teardown)
 	/* what is missing on this machine is told, with its line */
 	assert_non_null(strstr(f->answer, "w 5 "));
 	assert_non_null(strstr(f->answer, "/no/such/program"));
-	assert_int_equal(RUN(f, "other", "keep", f->dir, "0"), 0);
-	expect_file(f, CONFIG_PENDING, "other", 0600);
-	assert_string_equal(f->answer, "");
+	assert_int_equal(RUN(f, "no configuration", "keep", f->dir, "0"), 1);
+	expect_file(f, CONFIG_PENDING, TEXT, 0600);
+	assert_int_equal(RUN(f, TEXT "# other\n", "keep", f->dir, "0"), 0);
+	expect_file(f, CONFIG_PENDING, TEXT "# other\n", 0600);
 	assert_int_equal(RUN(f, "", "forget", f->dir), 0);
 	assert_false(is_there(f, CONFIG_PENDING));
 	assert_int_equal(RUN(f, "", "forget", f->dir), 0);
