@@ -247,7 +247,7 @@ class Cluster:
         self.groups = groups
         self.more = more      # monitors, exclusions
         self.agent = agent    # more keys of `agent`
-        self.troublemaker = None
+        self.troublemaker, self.spares_managers = None, False
         self.agents = {}      # node -> Popen
         self.programs = {}  # nodes of another version, and where its programs are
         self.responders = {}  # node -> Popen
@@ -357,7 +357,7 @@ groups = {self.groups or self.default_groups()};
         for n in self.names:
             self.write_config(n)
             self.start_responder(n)
-        if os.environ.get('TROUBLE'):
+        if os.environ.get('TROUBLE') and not self.spares_managers:
             self.troublemaker = Trouble(self, int(os.environ['TROUBLE']))
         if start:
             for n in self.names:

@@ -98,8 +98,7 @@ def work_replaced(tag):
 def work_without_disk(tag):
     """The file system with the programs is gone: checks go on, also in a new process."""
     with cluster(tag) as c:
-        if c.troublemaker:  # without the disk no next manager can start, and this test asks one what the checks find
-            c.troublemaker.end()
+        c.spares_managers = True  # without the disk no next one can start, and this test asks one what the checks find
         folder, image = f'{c.dir}/bin', f'{c.dir}/image'
         # Mounted for n1 alone: nodes of other scenarios would inherit the mount, and keep it.
         mounts = f'mkfs.ext4 -q -d {folder} {image} 64M && mount -o loop {image} {folder} &&'
