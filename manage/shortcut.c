@@ -45,7 +45,8 @@ void shortcut_open(const struct question *q)
 		r = ctl_listener_open(&listener, address.sun_path);
 	}
 	if (r < 0)
-		log_notice("cannot listen on %s" CTL_SHORTCUT ": %s. Each status passes holdfastd",
+		log_notice("cannot listen on %s" CTL_SHORTCUT ": %s. holdfast status still works, "
+			   "but takes more time of holdfastd",
 			   q->config->socket_path, strerror(-r));
 }
 
