@@ -87,14 +87,17 @@ static bool agent_answers(const char *socket_path)
 	       (connect(fd, (struct sockaddr *)&address, sizeof address) == 0 || errno == EAGAIN);
 }
 
-/* `config` NULL: the mark that the kernel keeps with an address has to do. */
-static int remove_addresses(const struct config *config)
+/* `config` NULL: the mark that the kernel keeps with an address has to do. One that is not
+ * `checked` could name any address of this machine, and is used only where there are no marks. */
+static int remove_addresses(const struct config *config, bool checked)
 {
 	struct net *net = NULL;
 	int r = net_new(&net);
 
-	if (r >= 0)
-		r = config ? clean_addresses(net, config) : net_clean(net, NULL, 0);
+	if (r >= 0 && config && (checked || !net_keeps_marks(net)))
+		r = clean_addresses(net, config);
+	else if (r >= 0)
+		r = net_clean(net, NULL, 0);
 	if (r < 0)
 		log_err("cannot remove the floating IPs: %s", strerror(-r));
 	else if (r > 0)
@@ -121,9 +124,9 @@ int agent_cleanup(const char *config_path)
 	}
 	resumes = config && resume_is_due(config->run_directory);
 	if (config && !resumes) /* those with a mark need not wait for the check */
-		(void)remove_addresses(NULL);
+		(void)remove_addresses(NULL, false);
 	checked = config ? files_check_now(config_path, text, report) : 0;
-	if (checked == -EINVAL) { /* it could name any address of this machine */
+	if (checked == -EINVAL) {
 		config_report_log(report, config_path);
 		config = config_free(config);
 		loaded = checked;
@@ -131,7 +134,7 @@ int agent_cleanup(const char *config_path)
 	if (resumes && checked >= 0) { /* else no next agent starts */
 		log_notice("the floating IPs stay until the next holdfastd takes them over");
 	} else {
-		r = remove_addresses(config);
+		r = remove_addresses(config, checked >= 0);
 		if (r >= 0)
 			kernel_forget();
 	}

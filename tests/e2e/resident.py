@@ -145,6 +145,14 @@ def once_missing(tag):
         check(r.returncode == 1 and 'cannot run holdfast-once' in r.stderr, f'{r}')
         r = agent(f'{c.dir}/n1/conf', '--cleanup')
         check(r.returncode == 0 and not c.has_address('n1'), f'{VIP} was left: {r}')
+
+        own = c.address('n1', 0)  # by mistake as the floating IP
+        with open(f'{c.dir}/bad.conf', 'w', encoding='utf-8') as f:
+            f.write(c.config_text('n1').replace(f'{VIP}/24"', f'{own}/24"; interface = "eth0"'))
+        for how in ('without a check', 'after a check'):
+            r = agent(f'{c.dir}/bad.conf', '--cleanup')
+            check(f' {own}/' in c.run_in('n1', 'ip', '-o', 'address').stdout, f'{how} the address of the machine was removed: {r}')
+            shutil.copy(f'{BIN}/holdfast-once', f'{c.dir}/bin')
         return 'no start without a check'
 
 
