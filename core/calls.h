@@ -562,13 +562,11 @@ bool operate_written(const struct core *c, const struct request *r);
 void operate_config_ready(struct core *c, const struct core_event *event);
 void operate_config_step(struct core *c);
 
-/* ---- command.c: commands about groups and resources ---- */
-uint8_t command_group_start(struct core *c, const struct request *r);
-uint8_t command_group_stop(struct core *c, const struct request *r);
-uint8_t command_group_move(struct core *c, const struct request *r);
-uint8_t command_group_pause(struct core *c, const struct request *r);
-uint8_t command_resource_start(struct core *c, const struct request *r);
-uint8_t command_resource_stop(struct core *c, const struct request *r);
+/* ---- request.c: admin commands ---- */
+void request_enter(struct core *c, const struct core_event *event);
+void request_tell(const struct core *c, struct vector_head *h); /* in a heartbeat */
+void request_step(struct core *c);
+ha_time request_deadline(const struct core *c);
 /* The group and those of its team that have a node are sent to `target`. True if any is. */
 bool command_set_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
 
@@ -576,12 +574,6 @@ bool command_set_target(struct core *c, uint16_t group, uint8_t target, uint8_t 
 bool move_where_reached(struct core *c, uint16_t group); /* G16, M9: to a better node */
 bool move_back(struct core *c, uint16_t group);		 /* G9 */
 bool move_together(struct core *c, uint16_t group);	 /* G21: with those whom it follows */
-
-/* ---- request.c ---- */
-void request_enter(struct core *c, const struct core_event *event);
-void request_tell(const struct core *c, struct vector_head *h); /* in a heartbeat */
-void request_step(struct core *c);
-ha_time request_deadline(const struct core *c);
 
 /* ---- place.c: as coordinator, which node runs which group ---- */
 void place_step(struct core *c);

@@ -2,7 +2,7 @@
 /*
  * Groups that the coordinator moves although they run, and without a command: to a better node,
  * back, or with their team (rules G9, G16, G21, M9). Their rows are told the target as by a command
- * (command.c); place.c takes them away, in good order.
+ * (request.c); place.c takes them away, in good order.
  */
 #include "core/internal.h"
 

@@ -12,7 +12,7 @@
  *    reports the group OFFLINE, and no absent node (one outside the view) may still run it. That
  *    takes a proof (proof.c): the node's lease has run out, it was fenced, it stopped cleanly...
  *
- * A move by command needs only the second step: command.c has cleared the owner and set the target,
+ * A move by command needs only the second step: request.c has cleared the owner and set the target,
  * which is the best node as long as it can take the group.
  *
  * place_step(), the only entry, goes in this order:
