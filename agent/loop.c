@@ -711,7 +711,7 @@ static void enter_turn(struct agent *agent, ha_time now)
 static void leave_turn(struct agent *agent)
 {
 	agent->in_turn = false;
-	board_turn_ends(agent->api.board);
+	board_turn_ends(agent->api.board, agent->armed);
 }
 
 /* What waited in the sockets while this process did not run is news of others, to be heard

@@ -157,6 +157,7 @@ struct board_volume {
 struct board_signs {
 	uint64_t board_count, core_count;
 	ha_time turn_at;	/* the core is right for this moment */
+	ha_time next_turn_at;	/* and stays so until then, unless something comes */
 	uint64_t config_number; /* of the configuration that the core goes by */
 	uint64_t news;		/* grows with events */
 	uint64_t refreshes;	/* grows when the board was written for MANAGER_WANTS_BOARD */

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 
 #define OLD_US	 (200 * USEC_PER_MSEC) /* then the board is written anew */
+#define LATE_US	 (100 * USEC_PER_MSEC) /* for its turn: holdfastd may hang */
 #define NEWS_MAX 2		       /* times that it is, for events that came meanwhile */
 #define LATER_MS 50
 #define BUSY_US	 100
@@ -174,8 +175,8 @@ static bool copy_all(struct question *q, bool *ret_old)
 	signs = copy_core();
 	q->self = q->board->self;
 	q->now = ha_time_max(signs.turn_at, q->board->at);
-	*ret_old =
-		signs.news != q->board->news || ha_time_since(clock_boot(), q->board->at) > OLD_US;
+	*ret_old = signs.news != q->board->news ||
+		   (agent.socket < 0 && ha_time_since(clock_boot(), q->board->at) > OLD_US);
 	return signs.config_number == copy.config_number &&
 	       q->board->config_number == copy.config_number;
 }
@@ -210,8 +211,12 @@ void look(struct question *q)
 
 void look_without_line(struct question *q, int socket)
 {
+	const struct board_signs *signs = &agent.board->signs;
+	ha_time fresh_until = {count_before(&signs->fresh_until.us)};
+	ha_time next_turn_at = {count_before(&signs->next_turn_at.us)}, now = clock_boot();
+
 	agent.socket = socket;
-	if (count_before(&agent.board->signs.fresh_until.us) <= clock_boot().us)
+	if (ha_time_reached(fresh_until, now) || ha_time_since(now, next_turn_at) > LATE_US)
 		ask_for_board();
 	look(q);
 }

@@ -43,8 +43,8 @@ _must_check_ int look_open(struct question *q, const int fds[static MANAGER_MEMO
 /* Reads the configuration if there is a new one, so that not each process has to. */
 void look_ahead(struct question *q);
 void look(struct question *q);
-/* look() by a process that has no line. If the board is not fresh it says so at `socket`, the
- * manager's, and waits. */
+/* look() by a process that has no line. If the board is not fresh, or holdfastd is late for its
+ * turn, it asks at `socket`, the manager's, and waits. */
 void look_without_line(struct question *q, int socket);
 /* Who has which right, as holdfastd has looked it up. */
 const struct ctl_groups *look_groups(void);

@@ -96,7 +96,7 @@ void ctl_stop(struct api *api);
 
 /* The core is changed only between these two: the manager copies it at other times. */
 void board_turn_begins(struct board *board, ha_time now);
-void board_turn_ends(struct board *board);
+void board_turn_ends(struct board *board, ha_time next_turn_at);
 /* Something may change that is no event: the next status needs a new board. */
 void board_spoil(struct board *board);
 /* Keeps what the status tells of an event. `event`: as this node counts now. */

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#define FRESH_US (100 * USEC_PER_MSEC)
+#define FRESH_US USEC_PER_SEC  /* while nothing happens, only counters get old */
 #define LINK_US	 USEC_PER_MSEC /* for each link: their figures take long, and are not made anew */
 
 #define COUNT(list)	    (sizeof(list) / sizeof *(list))
@@ -43,8 +43,9 @@ void board_turn_begins(struct board *board, ha_time now)
 	board->signs.turn_at = now;
 }
 
-void board_turn_ends(struct board *board)
+void board_turn_ends(struct board *board, ha_time next_turn_at)
 {
+	__atomic_store_n(&board->signs.next_turn_at.us, next_turn_at.us, __ATOMIC_RELEASE);
 	if (board_is_in_turn(board))
 		count_on(&board->signs.core_count);
 }

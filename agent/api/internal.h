@@ -51,7 +51,7 @@ _must_check_ int board_open(struct api *api);
 void board_close(struct api *api);
 /* `changing`: an order changes the configuration just now. */
 void board_write(struct api *api, bool changing);
-/* The same for the manager's shortcut, which may go by it for a moment, or until board_spoil(). */
+/* The same for the manager's shortcut, which may go by it for a second, or until board_spoil(). */
 void board_refresh(struct api *api, bool changing);
 bool board_is_in_turn(const struct board *board);
 void board_config_changed(struct api *api);

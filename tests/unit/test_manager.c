@@ -368,7 +368,7 @@ static void write_turn(unsigned int turn)
 	}
 	memset(memory, (int)turn, core_size());
 	memory[0] = (uint8_t)*name;
-	board_turn_ends(api.board);
+	board_turn_ends(api.board, HA_TIME_NEVER);
 	(void)snprintf(number, sizeof number, "%u", turn);
 	api.late_us_max = turn;
 	for (warnings.n = 0; warnings.n < WARNINGS_MAX;)
@@ -409,6 +409,42 @@ TEST(never_torn, begin, end)
 		for (size_t i = 0; i < WARNINGS_MAX; i++)
 			assert_int_equal(atoi(q.board->warnings[i]), q.board->late_us_max);
 	}
+}
+
+/* A process of the shortcut looks. False: it has not got its copy without asking the agent. */
+static bool looks_alone(void)
+{
+	const int fds[] = {api.board_fd, api.core_fd, store_events_fd(api.store)};
+	static struct question q;
+	int status, gone[2];
+	pid_t pid;
+
+	assert_int_equal(socketpair(AF_UNIX, SOCK_SEQPACKET, 0, gone), 0);
+	(void)close(gone[1]);
+	pid = fork();
+	if (pid == 0) {
+		if (look_open(&q, fds) < 0)
+			abort();
+		look_without_line(&q, gone[0]);
+		_exit(EXIT_SUCCESS);
+	}
+	(void)close(gone[0]);
+	assert_true(waitpid(pid, &status, 0) == pid && WIFEXITED(status));
+	return WEXITSTATUS(status) == EXIT_SUCCESS;
+}
+
+TEST(the_shortcut_asks_only_when_it_must, begin, end)
+{
+	write_turn(1);
+	api.board->at.us -= USEC_PER_SEC / 2;
+	api.board->signs.fresh_until = HA_TIME_NEVER;
+	assert_true(looks_alone());
+	board_turn_ends(api.board, (ha_time){clock_boot().us - USEC_PER_SEC / 2}); /* it hangs */
+	assert_false(looks_alone());
+	board_turn_ends(api.board, HA_TIME_NEVER);
+	assert_true(looks_alone());
+	board_spoil(api.board);
+	assert_false(looks_alone());
 }
 
 int main(void)
