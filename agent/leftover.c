@@ -2,7 +2,7 @@
 /* What a former agent left on this machine: addresses on interfaces, programs that may run. */
 #include "agent/leftover.h"
 
-#include "agent/files/files.h"
+#include "agent/load.h"
 #include "agent/machine/kernel.h"
 #include "agent/resume.h"
 
@@ -125,7 +125,7 @@ int agent_cleanup(const char *config_path)
 	resumes = config && resume_is_due(config->run_directory);
 	if (config && !resumes) /* those with a mark need not wait for the check */
 		(void)remove_addresses(NULL, false);
-	checked = config ? files_check_now(config_path, text, report) : 0;
+	checked = config ? agent_check_config(config_path, text, report) : 0;
 	if (checked == -EINVAL) {
 		config_report_log(report, config_path);
 		config = config_free(config);

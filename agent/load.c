@@ -2,8 +2,10 @@
 #include "agent/load.h"
 
 #include "agent/files/files.h"
+#include "agent/resume.h"
 #include "include/config_take.h"
 #include "include/config_key.h"
+#include "include/proc.h"
 #include "util/file.h"
 #include "util/log.h"
 
@@ -12,6 +14,8 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+
+#define COMPARE_US (5 * USEC_PER_SEC)
 
 int agent_exit_code(int error)
 {
@@ -35,10 +39,34 @@ int agent_exit_code(int error)
 	}
 }
 
+/* Exit status 0: a killed agent ran by the text argv[1]. Only the text itself says where the run
+ * directory is, and it is not checked yet: so it is read here, in a process that may crash. */
+static int compare_text(int, char **argv)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	struct config *config = NULL;
+	bool same = report && config_take_text(argv[1], &config, report) >= 0 &&
+		    resume_has_text(config->run_directory, argv[1]);
+
+	(void)config_free(config);
+	return same ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+int agent_check_config(const char *path, const char *text, struct config_report *report)
+{
+	char *argv[] = {(char[]){"compare"}, (char *)(uintptr_t)text, NULL};
+	const struct proc_program program = {
+		.name = "compare", .argv = argv, .here = compare_text, .limit_us = COMPARE_US};
+	char unused[64]; /* what is wrong with the text is said by the check */
+	struct proc_output output = {.data = unused, .size = sizeof unused};
+
+	return proc_run(&program, &output) == 0 ? 0 : files_check_now(path, text, report);
+}
+
 static int take(const char *path, const char *text, bool check, struct config **ret,
 		struct config_report *report)
 {
-	int r = check ? files_check_now(path, text, report) : 0;
+	int r = check ? agent_check_config(path, text, report) : 0;
 
 	return r < 0 ? r : config_take_text(text, ret, report);
 }

@@ -24,6 +24,10 @@ enum agent_exit {
 /* For an error of agent_new(), agent_cleanup() or the below. */
 int agent_exit_code(int error);
 
+/* As files_check_now(). The text that a killed agent ran by was checked before, and is good without
+ * holdfast-once: its groups must not fail over for a program that is missing or hangs. */
+_must_check_ int agent_check_config(const char *path, const char *text,
+				    struct config_report *report);
 /* *ret_text: as it was read, allocated. -errno; -EINVAL: it has errors; -ENOEXEC: it could not be
  * checked. Without `check` only single values are: no agent may run by such a configuration. */
 _must_check_ int agent_load_config(const char *path, bool check, struct config **ret,

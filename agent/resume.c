@@ -17,7 +17,7 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 
-#define MAGIC	  0x68664d656d6f727bULL /* grows whenever struct head changes */
+#define MAGIC	  0x68664d656d6f727bULL /* grows whenever a field of struct head changes */
 #define HEAD_SIZE MANAGER_CORE_AT	/* the core begins behind it */
 #define FORM_MAX  (64U << 20)
 #define TIMES_MAX 3 /* so many successors in a row */
@@ -48,6 +48,7 @@ struct head {
 	uint8_t enforced; /* the kernel keeps the floating IPs */
 	uint8_t handed;	  /* its agent has ended for the next one */
 	uint8_t stopped;  /* enum resume_stopped */
+	uint64_t text;	  /* text_hash() of the configuration in force; 0: not known */
 };
 
 struct resume {
@@ -127,6 +128,13 @@ static const char *refusal(const struct head *head)
 	if (too_often(head))
 		return "holdfastd was killed several times within 10 minutes";
 	return NULL;
+}
+
+/* With the version: another one may have other checks. */
+static uint64_t text_hash(const char *text)
+{
+	return hash64(hash64(HASH64_INIT, HOLDFAST_VERSION, sizeof HOLDFAST_VERSION), text,
+		      strlen(text));
 }
 
 /* ---- the file ---- */
@@ -343,6 +351,11 @@ struct core *resume_place(struct resume *resume, struct core *core, uint64_t con
 	return core;
 }
 
+void resume_note_text(struct resume *resume, const char *text)
+{
+	resume->head->text = text_hash(text);
+}
+
 void resume_hand_over(struct resume *resume)
 {
 	if (!resume->lasts)
@@ -397,7 +410,7 @@ void resume_note_lease(struct resume *resume, uint64_t number, ha_time until, bo
 	resume->head->enforced = enforced;
 }
 
-/* ---- holdfastd --cleanup ---- */
+/* ---- a look without a mapping: before a start, --cleanup, --hand-over ---- */
 
 /* By what systemd tells of the end (systemd.exec(5)): only after a kill it starts another agent
  * that can go on. Whoever runs --cleanup by hand wants the addresses gone. */
@@ -423,6 +436,14 @@ bool resume_is_due(const char *run_directory)
 	struct head head;
 
 	return was_killed() && fd >= 0 && look(fd, &head) && !refusal(&head);
+}
+
+bool resume_has_text(const char *run_directory, const char *text)
+{
+	_cleanup_close_ int fd = open_file(run_directory, O_RDONLY);
+	struct head head;
+
+	return fd >= 0 && look(fd, &head) && !refusal(&head) && head.text == text_hash(text);
 }
 
 const char *resume_look(const char *run_directory, struct resume_left *ret)

@@ -42,6 +42,8 @@ struct core *resume_go_on(struct resume *resume);
 /* Moves `core` into the file, in the place of the former one, and returns where it is from now on.
  * `config`: the hash of its configuration. */
 struct core *resume_place(struct resume *resume, struct core *core, uint64_t config);
+/* The text of the configuration in force, for resume_has_text(). */
+void resume_note_text(struct resume *resume, const char *text);
 /* This agent ends as if it was killed, for one of another build. To be called between two steps.
  * Returns if nothing could be left behind. */
 void resume_hand_over(struct resume *resume);
@@ -68,6 +70,8 @@ void resume_note_lease(struct resume *resume, uint64_t number, ha_time until, bo
 
 /* For `holdfastd --cleanup` after an end: an agent is about to come that will go on. */
 bool resume_is_due(const char *run_directory);
+/* There is memory to go on with, and its agent was of this version and ran by this very text. */
+bool resume_has_text(const char *run_directory, const char *text);
 
 /* ---- holdfastd --hand-over ---- */
 

@@ -391,6 +391,7 @@ static int begin(struct agent *agent, const struct durable_state *state)
 		r = make_core(agent, config, state);
 	if (r < 0)
 		return r;
+	resume_note_text(agent->resume, agent->host.text);
 	core_self_info(agent->host.core, clock_boot(), &info);
 	record_life(&agent->records, info.incarnation);
 	if (agent->resumed)

@@ -97,6 +97,7 @@ static void change_core(struct agent *agent, struct fresh *fresh)
 		trace_reconfigure(agent->trace, clock_boot(), fresh->core_config);
 	agent->host.core =
 		resume_place(agent->resume, TAKE_PTR(fresh->core), fresh->core_config->config_hash);
+	resume_note_text(agent->resume, agent->apply->pending_text);
 	queue_done(&agent->queue);
 	agent->queue = fresh->queue;
 	fresh->queue = (struct queue){0};

@@ -1,14 +1,15 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""holdfast-work, which checks the monitors: it is missing, replaced by an upgrade, killed, or its disk is gone. And holdfast-once is missing."""
+"""holdfast-work, which checks the monitors: it is missing, replaced by an upgrade, killed, or its disk is gone. And holdfast-once is missing, or hangs."""
 import fcntl
 import os
 import shutil
 import signal
 import struct
 
+import kernel
 from groups import Services, group, script
 from lib import BIN, VIP, Cluster, sh
-from scenarios import check
+from scenarios import check, never_two
 
 SHUTDOWN, AT_ONCE = 0x8004587d, 2  # of ext4: every later read fails
 
@@ -21,16 +22,25 @@ def cluster(tag):
     return Services(lambda c: [group('app', [c.service('sapp')])], monitors=monitors, tag=tag)
 
 
+def read(path):
+    with open(path, encoding='utf-8') as f:
+        return f.read()
+
+
 def orders(c):
     return [told for told in c.told('sapp') if told[1] != 'look']
 
 
-def begin(c, *programs):
+def copy_programs(c, *programs):
     """n1 runs copies of these programs, in the folder bin."""
     os.makedirs(f'{c.dir}/bin', exist_ok=True)
     for name in ('holdfastd', 'holdfast-channel', 'holdfast-manager', 'holdfast-once', *programs):
         shutil.copy(f'{BIN}/{name}', f'{c.dir}/bin')
     c.programs['n1'] = f'{c.dir}/bin'
+
+
+def begin(c, *programs):
+    copy_programs(c, *programs)
     c.up().ready('app')
     c.cli('n2', 'group', 'move', 'app', 'n1', '--wait', check=False)
     c.wait_group('n2', 'app', current=['n1'])
@@ -118,13 +128,16 @@ def work_without_disk(tag):
         return 'checks go on'
 
 
+def edit_file(c, node):
+    """Its text is no longer the one that the agent ran by."""
+    with open(f'{c.dir}/{node}/conf', 'a', encoding='utf-8') as f:
+        f.write('# edited\n')
+
+
 def once_missing(tag):
     """No agent starts by a file that has errors or was not checked; one that runs goes on, and addresses are cleaned up."""
     with Cluster(tag=tag) as c:
-        os.makedirs(f'{c.dir}/bin')
-        for name in ('holdfastd', 'holdfast-channel', 'holdfast-manager', 'holdfast-work', 'holdfast-once'):
-            shutil.copy(f'{BIN}/{name}', f'{c.dir}/bin')
-        c.programs['n1'] = f'{c.dir}/bin'
+        copy_programs(c, 'holdfast-work')
         c.up().wait_stable()
 
         def agent(config, *args):
@@ -141,6 +154,7 @@ def once_missing(tag):
         c.cli('n2', 'group', 'move', 'web', 'n1', '--wait', check=False)
         c.wait('the address on n1', lambda: c.has_address('n1'))
         c.kill_agent('n1')
+        edit_file(c, 'n1')
         r = agent(f'{c.dir}/n1/conf')
         check(r.returncode == 1 and 'cannot run holdfast-once' in r.stderr, f'{r}')
         r = agent(f'{c.dir}/n1/conf', '--cleanup')
@@ -156,4 +170,55 @@ def once_missing(tag):
         return 'no start without a check'
 
 
-ALL = [work_missing, work_replaced, work_without_disk, once_missing]
+def once_hangs(tag):
+    """After a kill nothing waits for it, if the text is the one in force. For another text it is given up after 30 s."""
+    with kernel.cluster(tag) as c:
+        copy_programs(c, 'holdfast-work')
+        c.up().wait_stable()
+        c.cli('n2', 'group', 'move', 'web', 'n1', '--wait', check=False)
+        _, w = kernel.ready(c)
+        os.unlink(f'{c.dir}/bin/holdfast-once')
+        with open(f'{c.dir}/bin/holdfast-once', 'w', encoding='ascii') as f:
+            f.write(f'#!/bin/sh\necho $$ >>{c.dir}/hung\nexec sleep 300\n')
+            os.fchmod(f.fileno(), 0o755)
+
+        def cleanup(result):
+            """As systemd runs it, before it starts the next agent."""
+            return c.spawn('n1', ['env', f'SERVICE_RESULT={result}', f'{c.dir}/bin/holdfastd', '--cleanup', '--config', f'{c.dir}/n1/conf'], 'cleanup.log')
+
+        def ended(what, process, limit):
+            c.wait(f'{what} to end', lambda: process.poll() is not None, limit=limit)
+            return process.returncode
+
+        def restart():
+            before = len(c.events('n1', 'agent-resumed'))
+            c.kill_agent('n1')
+            check(ended('--cleanup', cleanup('signal'), 9) == 0 and c.has_address('n1'), 'the address was not left to the next agent')
+            c.start('n1')
+            c.wait('the next agent to go on', lambda: c.status('n1') and len(c.events('n1', 'agent-resumed')) > before, limit=9)
+            kernel.path_on(c)
+        since = w.now()
+        restart()
+        with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+            f.write(c.config_text('n2').replace('"web"', '"web"; comment = "new"', 1))
+        c.cli('n2', 'config', 'apply', f'{c.dir}/new.conf', '--yes')
+        c.wait('the new file on n1', lambda: '"new"' in read(f'{c.dir}/n1/conf') and not os.path.exists(f'{c.dir}/n1/state/config.pending'))
+        restart()
+        check(c.holders() == ['n1'] and not os.path.exists(f'{c.dir}/hung'), 'the group has moved, or holdfast-once was asked')
+        kernel.nothing_lost(c, w, since)
+
+        c.kill_agent('n1')
+        edit_file(c, 'n1')
+        cleaner = cleanup('exit-code')
+        c.wait('the address to go', lambda: not c.has_address('n1'))
+        check(cleaner.poll() is None, 'the address went only after the check')
+        c.start('n1')  # beside it, to wait only once
+        check(ended('the agent', c.agents['n1'], 60) == 1 and 'cannot run holdfast-once' in read(f'{c.dir}/n1.log'), 'the agent did not give up')
+        check(ended('--cleanup', cleaner, 60) == 0, '--cleanup has failed')
+        check(not any(os.path.exists(f'/proc/{pid}') for pid in read(f'{c.dir}/hung').split()), 'holdfast-once was left')
+        c.wait_owner(['n2', 'n3'])
+        never_two(w, since, w.now())
+        return 'two kills cost nothing; no start by another text'
+
+
+ALL = [work_missing, work_replaced, work_without_disk, once_missing, once_hangs]
