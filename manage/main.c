@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* holdfast-manager(8), the process that lasts. It does no more than start one for each question, so
- * that nothing in a question can harm it. */
-#include "manage/question.h"
+/*
+ * holdfast-manager(8): how a question gets to the function that answers it. The process that lasts
+ * does no more than start one for each question, so that nothing in a question can harm it.
+ */
+#include "manage/order.h"
 
 #include "util/capability.h"
 #include "util/file.h"
@@ -13,10 +15,98 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sysexits.h>
+
+#define NICE 10 /* whoever may read can have it done again and again */
 
 static const char usage[] = "holdfastd starts holdfast-manager, which has no options. "
 			    "See holdfast-manager(8).\n";
+
+/* ---- the process of a question ---- */
+
+static const struct {
+	const char *method;
+	question_fn *answer;
+	order_edit *edit; /* in its place: all that there is to an order of holdfastd */
+} answers[] = {
+	/* of clients */
+	{"GetStatus", .answer = answer_status},
+	{"RatioGet", .answer = answer_ratio},
+	{"FenceStatus", .answer = answer_fence_status},
+	{"GetEvents", .answer = answer_events},
+	{"GetConfig", .answer = answer_config},
+	{"GetSettings", .answer = answer_settings},
+	{"Explain", .answer = answer_explain},
+	{"GetFailovers", .answer = answer_failovers},
+	{"JobGet", .answer = answer_job},
+	{"JobList", .answer = answer_job_list},
+	{"VolumeList", .answer = answer_volume_list},
+	{"VolumeSnapshots", .answer = answer_snapshots},
+	{"VolumeCreate", .answer = volume_create},
+	{"VolumeModify", .answer = volume_modify},
+	{"VolumeDelete", .answer = volume_delete},
+	{"VolumeRestore", .answer = volume_restore},
+	{"VolumeMove", .answer = volume_move},
+	{"VolumeSnapshot", .answer = volume_snapshot},
+	{"VolumeHeal", .answer = volume_heal},
+	{"PairStart", .answer = pair_start},
+	{"PairComplete", .answer = pair_complete},
+	{"PairModify", .answer = pair_modify},
+	{"PairSwitch", .answer = pair_switch},
+	{"PairRemove", .answer = pair_remove},
+	{"SiteList", .answer = answer_site_list},
+	{"SiteRemove", .answer = site_unpair},
+	{"AccountList", .answer = answer_account_list},
+	{"AccountAdd", .answer = account_add},
+	{"AccountRemove", .answer = account_remove},
+	/* of clients, before holdfastd does its part */
+	{"idle", .answer = check_idle},
+	{"site-key", .answer = site_check_key},
+	/* of clients, when holdfastd has done its part */
+	{"command", .answer = answer_command},
+	{"site-offer", .answer = site_offer},
+	{"site-refused", .answer = site_refused},
+	{"site-complete", .answer = site_complete},
+	/* of holdfastd */
+	{"round", .answer = make_round},
+	{"reach", .answer = try_reach},
+	{"volume-keep", .answer = volume_keep},
+	{"volume-back", .edit = volume_is_back},
+	{"site-seal", .edit = site_seal_anew},
+	{"site-update", .edit = site_update},
+	{"pair-take", .answer = pair_take},
+	{"pair-switch", .answer = pair_switch_along},
+	{"pair-bind", .edit = pair_bind},
+	{"pair-end", .edit = pair_end},
+	{"pair-stay", .edit = pair_stay},
+	{"pair-step", .edit = pair_take_step},
+	{"pair-mode", .edit = pair_adopt_mode},
+	{"pair-keep", .edit = pair_keep},
+	{"pair-settle", .edit = pair_settle},
+};
+
+/* Works on the question until it is answered. `client` -1: nobody waits. */
+static _Noreturn void answer(struct question *q, int line, int client)
+{
+	size_t i = 0, n = sizeof answers / sizeof *answers;
+
+	line_begin(line, client);
+	if (q->lane == LANE_LONG)
+		(void)setpriority(PRIO_PROCESS, 0, NICE);
+	while (i < n && strcmp(answers[i].method, q->method) != 0)
+		i++;
+	if (i == n || !q->parameters)
+		refuse("failed", MANAGER_PROGRAM " cannot answer %s", q->method);
+	look(q);
+	if (answers[i].edit)
+		order_own(q, answers[i].edit);
+	else
+		reply(answers[i].answer(q));
+	_exit(EXIT_SUCCESS);
+}
+
+/* ---- the process that lasts ---- */
 
 /* It stays root for the socket of holdfastd, and has to find that in anybody's folder. */
 static int confine(void)
@@ -40,7 +130,7 @@ static void begin(struct question *q, const char *message, size_t n, struct file
 	memcpy(q, message, sizeof(struct asking));
 	q->parameters =
 		json_loadb(message + sizeof(struct asking), n - sizeof(struct asking), 0, NULL);
-	question_answer(q, parcel.fd[0], parcel.n > 1 ? parcel.fd[1] : -1);
+	answer(q, parcel.fd[0], parcel.n > 1 ? parcel.fd[1] : -1);
 }
 
 static int serve(void)

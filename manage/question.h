@@ -66,11 +66,6 @@ bool given_flag(const struct question *q, const char *name);
 uint16_t needed_object(const struct question *q, const char *name, const char *kind);
 const struct volume_config *needed_volume(const struct question *q);
 
-/* ---- question.c ---- */
-
-/* Works on the question until it is answered. `client` -1: nobody waits. */
-_Noreturn void question_answer(struct question *q, int line, int client);
-
 /* ---- shortcut.c: the status without holdfastd ---- */
 
 /* Closes a client's connection in the process that lasts, which he must not hold up. */

@@ -18,7 +18,7 @@
 #define REACH_FIRST_US (5 * USEC_PER_SEC)
 #define REACH_US       (30 * USEC_PER_SEC)
 
-/* ---- methods that the manager answers (manage/question.c) ---- */
+/* ---- methods that the manager answers (manage/main.c) ---- */
 
 static void ask(struct api *api, struct ctl_call *call, json_t *parameters, enum lane lane)
 {

@@ -37,7 +37,7 @@ typedef void manager_checked_fn(struct api *api, struct ctl_call *call, json_t *
 void manager_check(struct manager *manager, struct ctl_call *call, const struct asking *asking,
 		   json_t *parameters, manager_checked_fn *go_on);
 /* An order of this agent about the volume or site `id`: a name of the table in
- * manage/question.c. */
+ * manage/main.c. */
 void manager_order(struct manager *manager, const char *order, uint32_t id, json_t *parameters);
 /* An order that changes the configuration is in hand. */
 bool manager_is_changing(const struct manager *manager);
