@@ -64,7 +64,7 @@ LDFLAGS   = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV),
 
 # ---- modules: one archive per folder, from every .c in it but main.c and main_*.c ----
 archive   = $(B)/lib/lib$(subst /,-,$(1)).a
-AGENT    := $(addprefix agent/,api apply fence guard files machine peers trace) agent
+AGENT    := $(addprefix agent/,api fence guard files machine peers trace) agent
 TOOLS    := tools tools/simulate
 MODULES  := util core core/events hb net proc store config report resource ocf monitor fence fence/agents disk volume postgres ctl ctl/channel ctl/site ctl/etcd setup $(AGENT) manage $(TOOLS) cli cli/compat rest
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(wildcard $(1)/*.c))

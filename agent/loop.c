@@ -14,7 +14,7 @@
 #include "agent/agent.h"
 
 #include "agent/api/script.h"
-#include "agent/apply/apply.h"
+#include "agent/api/apply.h"
 #include "agent/fence/fence.h"
 #include "agent/files/files.h"
 #include "agent/guard/power.h"

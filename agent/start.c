@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* From the command line to a running loop, and back; what stops a start is said in a sentence. */
 #include "agent/agent.h"
-#include "agent/apply/apply.h"
+#include "agent/api/apply.h"
 #include "agent/peers/arbiter.h"
 #include "agent/peers/channel.h"
 #include "agent/peers/sites.h"

@@ -5,7 +5,7 @@
  * operations and addresses while its index becomes another one.
  */
 #include "agent/agent.h"
-#include "agent/apply/apply.h"
+#include "agent/api/apply.h"
 
 #include "agent/peers/arbiter.h"
 #include "agent/peers/channel.h"

@@ -56,7 +56,7 @@ static void make_map(const struct core_config *old, const struct core_config *cf
 
 /*
  * A resource that would be lost, or is something else then, must not run: nobody could stop it
- * any more. One that could not be stopped anyway is lost with consent (agent/apply/judge.c).
+ * any more. One that could not be stopped anyway is lost with consent (agent/api/config.c).
  */
 static bool loses_something(const struct core *old, const struct core_config *cfg)
 {

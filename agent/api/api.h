@@ -6,7 +6,7 @@
  * daemon calls. */
 
 #include "agent/api/kept.h"
-#include "agent/apply/apply.h"
+#include "agent/api/apply.h"
 #include "agent/fence/fence.h"
 #include "agent/guard/watchdog.h"
 #include "agent/host.h"

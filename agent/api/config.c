@@ -1,24 +1,947 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The methods that bring another configuration: its text comes in parts, is checked and kept, and
- * is then agreed on by the cluster, or written by an agent that has stopped. */
-#include "agent/apply/apply.h"
-#include "include/config_take.h"
-#include "include/deciders.h"
+/*
+ * This node's part in a change of the configuration (apply.h has the picture), in three parts:
+ *
+ *   1. What a new one costs (rules C4, J7 to J9): which resources have to stop first, and whether
+ *      this process can take it, or only its successor, or none while the cluster runs.
+ *   2. Its life: it is checked and kept, told to the core as ready, agreed on, and, once
+ *      agent/swap.c has put it in force, written to the file. People may change that by hand.
+ *   3. The methods that bring it, from ConfigReserve to ConfigCommit. Begin to read there.
+ */
 #include "agent/api/internal.h"
-#include "agent/files/files.h"
 
+#include "agent/files/files.h"
+#include "include/config_key.h"
+#include "include/config_take.h"
+#include "include/copies.h"
+#include "include/deciders.h"
+#include "include/net.h"
 #include "util/clock.h"
 #include "util/log.h"
 #include "util/utf8.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
 
-#define ANSWER_GRACE_US (500 * USEC_PER_MSEC)
-#define CHECK_US	(30 * USEC_PER_SEC)
-#define GET_PART	(32 * 1024)
+#define MANAGED_BEGIN	 "managed = {" /* of what agents write */
+#define DISK_LIMIT_US	 (30 * USEC_PER_SEC)
+#define APPLY_AGAIN_US	 (USEC_PER_SEC)
+#define INSTALL_AGAIN_US (30 * USEC_PER_SEC)
+#define CALM_US		 (500 * USEC_PER_MSEC) /* an editor writes more than once */
+#define ANSWER_GRACE_US	 (500 * USEC_PER_MSEC)
+#define CHECK_US	 (30 * USEC_PER_SEC)
+#define GET_PART	 (32 * 1024)
+
+/* ---- what has to stop first ---- */
+
+/* The resource was told to stop, and does not: its own stop program need not be what helps. */
+static bool is_stuck(const struct host *host, uint16_t resource, uint8_t node)
+{
+	enum resource_state state = core_resource_state(host->core, resource, node);
+	struct core_group_info info;
+
+	core_group_info(host->core, host->config->resources[resource].group, HA_TIME_ZERO, &info);
+	return (info.intent.wanted == WANTED_OFFLINE || info.intent.paused) &&
+	       (state == RESOURCE_STOP_FAILED || state == RESOURCE_STOPPING);
+}
+
+/* The volume that this resource is loses its copy on that node (docs/volumes.md, U17). */
+static bool loses_copy(const struct config *from, const struct config *to, uint16_t resource,
+		       uint8_t node)
+{
+	uint8_t v = from->resources[resource].volume;
+	const struct volume_config *was = v < from->n_volumes ? &from->volumes[v] : NULL;
+	int now = was ? config_volume_by_id(to, was->id) : -1;
+
+	return now >= 0 && config_copy_of(from, was, node) == CONFIG_COPY_USED &&
+	       config_copy_of(to, &to->volumes[now], node) != CONFIG_COPY_USED;
+}
+
+static bool is_named(const struct config *config, const struct group_config *group,
+		     const char *node)
+{
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		if (strcmp(config->nodes[group->nodes[i]].name, node) == 0)
+			return true;
+	return false;
+}
+
+/* The database that this resource is has no copy on that node any more. */
+static bool loses_database(const struct config *from, const struct config *to, uint16_t resource,
+			   uint8_t node)
+{
+	for (uint8_t i = 0; i < from->n_databases; i++)
+		for (uint8_t k = 0; k < to->n_databases; k++) {
+			const struct group_config *group =
+				&to->groups[to->resources[to->databases[k].resource].group];
+
+			if (from->databases[i].resource == resource &&
+			    from->databases[i].id == to->databases[k].id)
+				return !is_named(to, group, from->nodes[node].name);
+		}
+	return false;
+}
+
+bool apply_can_take(const struct host *host, const struct config *config, uint8_t node, bool leave,
+		    char why[APPLY_PROBLEM])
+{
+	const struct config *from = host->config;
+
+	for (uint16_t i = 0; i < from->n_resources; i++) {
+		const struct resource_config *r = &from->resources[i];
+		const char *group = from->groups[r->group].name, *at = from->nodes[node].name;
+		enum resource_state state = core_resource_state(host->core, i, node);
+		enum config_fate fate;
+
+		if (state == RESOURCE_OFFLINE)
+			continue;
+		if (loses_copy(from, config, i, node) ||
+		    (state != RESOURCE_STANDBY && loses_database(from, config, i, node))) {
+			(void)snprintf(why, APPLY_PROBLEM,
+				       "group %s uses the copy of its data on %s, which is to go. "
+				       "Move it first: holdfast group move %s",
+				       group, at, group);
+			return false;
+		}
+		fate = config_fate(from, config, i);
+		if (fate == CONFIG_KEEPS)
+			continue;
+		if (!is_stuck(host, i, node))
+			(void)snprintf(why, APPLY_PROBLEM,
+				       "group %s must be stopped first: its resource %s is changed "
+				       "or removed, and runs on %s",
+				       group, r->name, at);
+		else if (fate == CONFIG_REMOVES && !leave)
+			(void)snprintf(why, APPLY_PROBLEM,
+				       "resource %s of group %s has not stopped on %s, and may "
+				       "still run there afterwards. Stop it by hand, or accept "
+				       "that: --leave-running",
+				       r->name, group, at);
+		else
+			continue;
+		return false;
+	}
+	return true;
+}
+
+/* ---- which process can take it ---- */
+
+/* core_regroups() of `config`. */
+static int apply_regroups(const struct host *host, const struct config *config)
+{
+	_cleanup_free_ struct core_config *next = calloc(1, sizeof *next);
+
+	if (!next)
+		return -ENOMEM;
+	config_to_core(config, host->self, next);
+	return core_regroups(host->core, next);
+}
+
+/* The nodes that `config` removes. */
+static node_mask apply_removes(const struct host *host, const struct config *config)
+{
+	const struct config *from = host->config;
+	node_mask mask = 0;
+
+	for (uint8_t n = 0; n < from->n_nodes && n < config->n_nodes; n++)
+		mask |= !from->nodes[n].removed && config->nodes[n].removed ? node_bit(n) : 0;
+	return mask;
+}
+
+/* The cluster service has stopped here; this agent runs. */
+static bool apply_has_stopped(const struct host *host)
+{
+	struct core_self_info self = {0};
+
+	if (host->core)
+		core_self_info(host->core, clock_boot(), &self);
+	return self.mode == NODE_MODE_STOPPED;
+}
+
+/* Rule J8. Who has just stopped is still in the view for a moment. */
+static bool may_still_run(const struct host *host, node_mask removed)
+{
+	struct core_peer_info info;
+	unsigned int n;
+
+	node_mask_for_each (n, removed) {
+		core_peer_info(host->core, (uint8_t)n, clock_boot(), &info);
+		if (info.state != PEER_LEFT && info.proof == PROOF_NOT_CONFIRMED)
+			return true;
+	}
+	return false;
+}
+
+/* Rule J9: a node outside the view is not known to be off. That its lease ended is not enough. */
+static bool is_any_on(const struct host *host)
+{
+	struct core_self_info self;
+	struct core_peer_info info;
+
+	core_self_info(host->core, clock_boot(), &self);
+	for (uint8_t n = 0; self.view.epoch && n < host->config->n_nodes; n++) {
+		if (node_mask_has(self.view.members, n) || host->config->nodes[n].removed)
+			continue;
+		core_peer_info(host->core, n, clock_boot(), &info);
+		if (!proof_is_off(info.proof))
+			return true;
+	}
+	return false;
+}
+
+/* Why `takeover` cannot change while groups run (rule J9). */
+static const char *no_takeover(const struct config *from, const struct config *to)
+{
+	for (uint8_t n = 0; from->takeover == TAKEOVER_FENCE && n < from->n_nodes; n++)
+		if (n < to->n_nodes && from->nodes[n].n_fence_levels &&
+		    !to->nodes[n].n_fence_levels)
+			return "takeover can change while groups run if the nodes keep their "
+			       "fencing devices. Remove these with another holdfast config apply";
+	return "takeover can change while groups run, but not together with nodes or votes";
+}
+
+/* Why a successor cannot take other nodes, votes, links or takeover while groups run; NULL: it can.
+ */
+static const char *no_successor(const struct apply *a, const struct config *config)
+{
+	int r;
+
+	if (!a->host->core)
+		return NULL; /* said when it begins */
+	if (apply_has_stopped(a->host))
+		return "";
+	if (!getenv("INVOCATION_ID"))
+		return "holdfastd has to restart for this, but systemd does not run it here";
+	if (!a->lasts)
+		return "groups would stop: kernel support does not protect all floating IPs here";
+	r = apply_regroups(a->host, config);
+	if (r == -EBUSY)
+		return "the nodes that are up now would not have a majority of the votes";
+	if (r == -EADDRINUSE)
+		return may_still_run(a->host, apply_removes(a->host, config)) ? APPLY_MAY_STILL_RUN
+									      : NULL;
+	if (r < 0 && config->takeover != a->host->config->takeover)
+		return no_takeover(a->host->config, config);
+	if (config->takeover != a->host->config->takeover && is_any_on(a->host))
+		return "a node cannot be reached, and may still have power. Start it; or, if it "
+		       "is off: "
+		       "holdfast fence confirm NODE";
+	return r < 0 ? "this cannot change while groups run. One vote or node at a time can, but "
+		       "not if one node alone is the majority"
+		     : NULL;
+}
+
+/* Sets pending_reasons, and who can take what is pending. */
+static int apply_judge(struct apply *a, const struct config *config)
+{
+	_cleanup_free_ char *all = config_restart_reasons(a->host->config, config, false);
+	_cleanup_free_ char *hard = config_restart_reasons(a->host->config, config, true);
+	const char *why = all && *all && hard && !*hard ? no_successor(a, config) : "";
+
+	a->pending_removes_us = node_mask_has(apply_removes(a->host, config), a->host->self);
+	if (a->pending_removes_us) { /* it is written here, and that was all (J8) */
+		a->pending_reasons = strdup("");
+		return a->pending_reasons ? 0 : -ENOMEM;
+	}
+
+	if (!all || !hard)
+		return -ENOMEM;
+	a->pending_successor = *all && !why;
+	a->pending_restart = *all && why;
+	if (!a->pending_restart)
+		a->pending_reasons = strdup("");
+	else if (asprintf(&a->pending_reasons, "%s%s%s", all, why, *why ? "\n" : "") < 0)
+		a->pending_reasons = NULL;
+	return a->pending_reasons ? 0 : -ENOMEM;
+}
+
+/* ---- what went wrong ---- */
+
+/* Shown in the status for as long as it holds; an event once for each generation and reason. */
+void apply_problem(struct apply *a, uint64_t generation, uint64_t hash, const char *why)
+{
+	bool same = a->problem_said == generation && strcmp(a->problem, why) == 0;
+
+	(void)snprintf(a->problem, sizeof a->problem, "%s", why);
+	if (same)
+		return;
+	a->problem_said = generation;
+	host_say(a->host,
+		 hash == a->host->config->hash ? EVENT_CONFIG_UNWRITTEN : EVENT_CONFIG_FAILED,
+		 generation, hash, why);
+}
+
+static void clear_problem(struct apply *a)
+{
+	a->problem[0] = '\0';
+	a->problem_said = 0;
+}
+
+/* ---- what is pending ---- */
+
+static void drop_pending(struct apply *a)
+{
+	a->pending = config_free(a->pending);
+	free(a->pending_text);
+	a->pending_text = NULL;
+	free(a->pending_reasons);
+	a->pending_reasons = NULL;
+	a->pending_successor = a->pending_removes_us = a->handing_on = a->given_up = false;
+	a->pending_until = HA_TIME_NEVER;
+	a->state = APPLY_NONE;
+	a->kept = NULL;
+	a->due = false;
+}
+
+static void tell_none(struct host *host)
+{
+	host->post(host, &(struct core_event){.type = CORE_EVENT_CONFIG_READY});
+}
+
+static void tell_ready(struct apply *a)
+{
+	struct core_event event = {.type = CORE_EVENT_CONFIG_READY};
+	int r = apply_regroups(a->host, a->pending);
+
+	if ((r < 0 && r != -EADDRINUSE) || a->pending_removes_us)
+		return; /* told when it can be */
+	event.config_ready.hash = a->pending->hash;
+	event.config_ready.given_up = a->given_up;
+	event.config_ready.regroups = r || a->pending_successor; /* one after the other */
+	event.config_ready.fences = a->host->config->takeover != a->pending->takeover;
+	event.config_ready.removes = apply_removes(a->host, a->pending);
+	a->host->post(a->host, &event);
+}
+
+static void ignore(void *, bool ok, const char *answer, size_t)
+{
+	if (!ok)
+		log_warning("%s", answer);
+}
+
+/* The cluster has agreed on what is pending: it cannot be forgotten any more. */
+static bool apply_agreed(const struct apply *a)
+{
+	struct core_cluster_info info;
+
+	if (!a->pending || !a->host->core)
+		return false;
+	core_cluster_info(a->host->core, clock_boot(), &info);
+	return info.intent.config_hash == a->pending->hash &&
+	       info.intent.config_hash != a->host->config->hash;
+}
+
+static bool is_told(const struct apply *a)
+{
+	return a->state == APPLY_READY && !a->pending_restart &&
+	       a->pending->hash != a->host->config->hash;
+}
+
+static void remove_kept(struct apply *a)
+{
+	const struct files_job job = {
+		.lane = FILES_DISK,
+		.limit_us = DISK_LIMIT_US,
+		.args = {"forget", a->host->config->state_directory},
+		.done = ignore,
+		.userdata = a,
+	};
+	int r = files_run(a->files, &job);
+
+	if (r < 0)
+		log_warning("cannot remove " CONFIG_PENDING ": %s", strerror(-r));
+}
+
+void apply_forget(struct apply *a)
+{
+	apply_kept_fn kept = a->kept;
+
+	if (a->state == APPLY_NONE)
+		return;
+	drop_pending(a);
+	tell_none(a->host);
+	remove_kept(a);
+	if (kept)
+		kept(a->kept_userdata, false, "it was dropped meanwhile");
+}
+
+/* Whoever wanted it applied has gone, perhaps with the word that the cluster agrees on it: it is
+ * kept, but not agreed on any more (rule C7). */
+static void apply_give_up(struct apply *a)
+{
+	if (a->state == APPLY_NONE || a->given_up)
+		return;
+	a->given_up = true;
+	if (is_told(a))
+		tell_ready(a);
+}
+
+/* ---- preparing ---- */
+
+static void check_interface(const struct apply *a, const struct config *config, uint16_t index,
+			    struct config_report *report)
+{
+	const struct resource_config *r = &config->resources[index];
+	const struct group_config *g = &config->groups[r->group];
+
+	for (uint8_t i = 0; i < g->n_nodes; i++)
+		if (g->nodes[i] == a->host->self && r->fip && r->fip->interface[0] &&
+		    !net_has_interface(a->net, r->fip->interface))
+			config_report_error(report, r->line,
+					    "resource \"%s\": there is no interface \"%s\" on this "
+					    "server",
+					    r->name, r->fip->interface);
+}
+
+/* Counts as an error of the new text: what this node does not have. */
+static void check_here(const struct apply *a, const struct config *config,
+		       struct config_report *report)
+{
+	const struct host *host = a->host;
+	const char *self = host->config->nodes[host->self].name;
+	int n = config_find_node(config, self);
+
+	if (n < 0 && config_find_place(config, self) >= 0) {
+		if (!apply_has_stopped(host))
+			config_report_error(report, 0,
+					    "it removes node %s, which runs. Use: holdfast node "
+					    "remove %s",
+					    self, self);
+		return;
+	}
+	if (n < 0) {
+		config_report_error(
+			report, 0,
+			"nodes: \"%s\" is missing. To remove it: holdfast node remove %s. "
+			"To rename it: remove it, and add it by its new name",
+			self, self);
+		return;
+	}
+	config_check_own_watchdog(config, host->config, report);
+	config_check_storage(host->config, config, host->self, report);
+	for (uint16_t i = 0; n == host->self && i < config->n_resources; i++)
+		check_interface(a, config, i, report);
+}
+
+#define OWN_PATHS                                                                   \
+	"# Written by 'holdfast config apply': the paths and the watchdog of this " \
+	"node\n"                                                                    \
+	"# were kept, the rest is as in the file that was applied.\n"
+
+/* The text as this node keeps it: with other paths than the distributed one it has to be written
+ * anew. */
+static char *own_text(struct config *config, const struct config *own, const char *text)
+{
+	_cleanup_free_ char *printed = NULL;
+	char *ret = NULL;
+	int changed = config_keep_own(config, own);
+
+	if (changed < 0)
+		return NULL;
+	if (changed == 0)
+		return strdup(text);
+	printed = config_print_file(config);
+	if (!printed || asprintf(&ret, "%s%s", OWN_PATHS, printed) < 0)
+		return NULL;
+	return ret;
+}
+
+static void on_kept(void *userdata, bool ok, const char *answer, size_t)
+{
+	struct apply *a = userdata;
+	apply_kept_fn kept = a->kept;
+
+	a->keeps--;
+	if (a->state != APPLY_KEEPING || a->keeps > 0)
+		return; /* of one that was forgotten meanwhile */
+	a->kept = NULL;
+	if (ok) {
+		a->state = APPLY_READY;
+		if (is_told(a))
+			tell_ready(a);
+	} else {
+		drop_pending(a);
+	}
+	kept(a->kept_userdata, ok, answer);
+}
+
+/* Only what agents write is new. False without memory to know it. */
+static bool is_by_people_same(const char *a, const char *b)
+{
+	_cleanup_free_ char *one = config_join(a, MANAGED_BEGIN);
+	_cleanup_free_ char *other = config_join(b, MANAGED_BEGIN);
+
+	return one && other && strcmp(one, other) == 0;
+}
+
+static int keep(struct apply *a)
+{
+	char deciders[12], generation[24];
+	struct files_job job = {
+		.lane = FILES_DISK,
+		.limit_us = DISK_LIMIT_US,
+		.args = {"keep", a->host->config->state_directory, deciders},
+		.text = a->pending_text,
+		.n = strlen(a->pending_text),
+		.done = on_kept,
+		.userdata = a,
+	};
+	_cleanup_free_ char *texts = NULL;
+	int r;
+
+	(void)snprintf(deciders, sizeof deciders, "%u",
+		       config_new_deciders(a->host->config, a->pending));
+	if (a->former && !is_by_people_same(a->text, a->pending_text)) { /* it may be an old copy */
+		(void)snprintf(generation, sizeof generation, "%" PRIu64, a->generation);
+		r = asprintf(&texts, "%s%c%s%c%s", a->pending_text, '\0', a->text, '\0', a->former);
+		if (r < 0)
+			return -ENOMEM;
+		job.args[3] = generation;
+		job.text = texts;
+		job.n = (size_t)r;
+	}
+	r = files_run(a->files, &job);
+	if (r >= 0)
+		a->keeps++;
+	return r;
+}
+
+/* Loads `text`, checks it against this node, and makes it apply->pending. -EINVAL: `report` says
+ * why not. */
+static int take_text(struct apply *a, const char *text, struct config_report *report)
+{
+	struct config *config = NULL;
+	int r = config_take_text(text, &config, report);
+
+	if (r < 0)
+		return r;
+	check_here(a, config, report);
+	config_report_sort(report);
+	if (report->errors) {
+		(void)config_free(config);
+		return -EINVAL;
+	}
+	drop_pending(a);
+	a->pending = config;
+	a->pending_text = own_text(config, a->host->config, text);
+	if (!a->pending_text || apply_judge(a, config) < 0) {
+		drop_pending(a);
+		return -ENOMEM;
+	}
+	return 0;
+}
+
+int apply_prepare(struct apply *a, const char *text, struct config_report *report,
+		  apply_kept_fn kept, void *userdata)
+{
+	bool told = a->state == APPLY_READY;
+	int r;
+
+	memset(report, 0, sizeof *report);
+	if (a->state == APPLY_KEEPING || a->due || apply_agreed(a))
+		return -EBUSY;
+	r = take_text(a, text, report);
+	if (r < 0)
+		return r;
+	if (told)
+		tell_none(a->host); /* until the new one is on disk */
+	a->state = APPLY_KEEPING;
+	a->kept = kept;
+	a->kept_userdata = userdata;
+	a->pending_until = ha_time_add(clock_boot(), APPLY_PENDING_US);
+	r = keep(a);
+	if (r < 0)
+		drop_pending(a);
+	return r;
+}
+
+/* ---- writing the file ---- */
+
+static void on_installed(void *userdata, bool ok, const char *answer, size_t)
+{
+	struct apply *a = userdata;
+
+	a->installing = false;
+	if (a->installed) {
+		apply_kept_fn installed = a->installed;
+
+		a->installed = NULL;
+		installed(a->installed_userdata, ok, answer);
+		return;
+	}
+	if (ok) {
+		log_notice("the new configuration is in %s, the old one in %s.previous", a->path,
+			   a->path);
+		if (!a->install_due)
+			clear_problem(a);
+		return;
+	}
+	/* It is in force all the same, and after a restart it is applied again. */
+	apply_problem(a, a->generation, a->host->config->hash, answer);
+	a->install_due = true;
+	a->install_at = ha_time_add(clock_boot(), INSTALL_AGAIN_US);
+}
+
+static int install(struct apply *a, const char *text, uint64_t generation, uint64_t hash)
+{
+	char numbers[3][24];
+	const struct files_job job = {
+		.lane = FILES_DISK,
+		.limit_us = DISK_LIMIT_US,
+		.args = {a->install_managed ? "change" : "install",
+			 a->host->config->state_directory, a->path, numbers[0], numbers[1],
+			 numbers[2]},
+		.text = text,
+		.n = strlen(text),
+		.done = on_installed,
+		.userdata = a,
+	};
+
+	(void)snprintf(numbers[0], sizeof numbers[0], "%" PRIu64, generation);
+	(void)snprintf(numbers[1], sizeof numbers[1], "%016" PRIx64, hash);
+	(void)snprintf(numbers[2], sizeof numbers[2], "%" PRIu64, a->install_wall_us);
+	return files_run(a->files, &job);
+}
+
+static void write_file(struct apply *a, ha_time now)
+{
+	int r;
+
+	if (!a->install_due || a->installing)
+		return;
+	r = install(a, a->text, a->generation, a->host->config->hash);
+	if (r < 0) {
+		a->install_at = ha_time_add(now, INSTALL_AGAIN_US);
+		return;
+	}
+	a->install_due = false;
+	a->installing = true;
+}
+
+/* Writes what is pending to the file; `installed` follows. */
+static int apply_install(struct apply *a, uint64_t generation, apply_kept_fn installed,
+			 void *userdata)
+{
+	int r;
+
+	if (a->state != APPLY_READY)
+		return -ENOENT;
+	if (a->installing)
+		return -EBUSY;
+	a->install_wall_us = clock_wall_us();
+	a->install_managed = false;
+	r = install(a, a->pending_text, generation, a->pending->hash);
+	if (r < 0)
+		return r;
+	a->installing = true;
+	a->installed = installed;
+	a->installed_userdata = userdata;
+	return 0;
+}
+
+/* ---- the cluster has agreed ---- */
+
+void apply_action(struct apply *a, const struct core_action *action)
+{
+	if (a->state != APPLY_READY || a->pending->hash != action->config.hash) {
+		apply_problem(a, action->config.generation, action->config.hash,
+			      "the new configuration is missing on this node");
+		return; /* it is fetched, like by a node that was away */
+	}
+	a->due = true;
+	a->due_generation = action->config.generation;
+	a->due_hash = action->config.hash;
+	a->due_at = HA_TIME_ZERO;
+}
+
+bool apply_is_due(const struct apply *a, ha_time now)
+{
+	return a->due && ha_time_reached(a->due_at, now);
+}
+
+static void on_handed_on(void *userdata, bool ok, const char *answer)
+{
+	struct apply *a = userdata;
+
+	a->handing_on = ok;
+	a->due_at = HA_TIME_ZERO;
+	if (!ok)
+		apply_failed(a, clock_boot(), answer);
+}
+
+bool apply_hand_on(struct apply *a, ha_time now)
+{
+	if (a->handing_on)
+		return true;
+	a->due_at = HA_TIME_NEVER;
+	if (apply_install(a, a->due_generation, on_handed_on, a) < 0)
+		a->due_at = ha_time_add(now, APPLY_AGAIN_US);
+	return false;
+}
+
+void apply_done(struct apply *a, ha_time now)
+{
+	uint64_t generation = a->due_generation;
+
+	a->install_managed = is_by_people_same(a->text, a->pending_text);
+
+	free(a->former);
+	a->former = a->text;
+	a->host->text = a->text = TAKE_PTR(a->pending_text);
+	a->generation = a->generation_max = generation;
+	drop_pending(a);
+	clear_problem(a);
+	host_say(a->host, EVENT_CONFIG_APPLIED, generation, a->host->config->hash, "");
+	a->install_wall_us = a->wall_us = clock_wall_us();
+	a->install_due = true;
+	write_file(a, now);
+}
+
+void apply_failed(struct apply *a, ha_time now, const char *why)
+{
+	apply_problem(a, a->due_generation, a->due_hash, why);
+	a->due_at = ha_time_add(now, APPLY_AGAIN_US);
+}
+
+static void on_removed(void *userdata, bool ok, const char *why)
+{
+	struct apply *a = userdata;
+
+	if (ok)
+		a->again_at = HA_TIME_ZERO;
+	else
+		log_err("this node was removed, but its configuration file cannot say so: %s", why);
+}
+
+/* A removed node ends only when the cluster has agreed: until then it can be started again. The
+ * configuration without it is written, and the next process says so and ends (rule J8). */
+static void end_removed(struct apply *a, ha_time now)
+{
+	struct core_cluster_info info;
+
+	if (!a->pending_removes_us || a->state != APPLY_READY || !apply_agreed(a))
+		return;
+	core_cluster_info(a->host->core, now, &info);
+	if (apply_install(a, info.intent.config_generation, on_removed, a) >= 0)
+		a->pending_removes_us = false; /* once */
+}
+
+/* ---- a file that people have changed by hand, and that is not in force (rule C9) ---- */
+
+static void on_compared(void *userdata, bool ok, const char *answer, size_t)
+{
+	struct apply *a = userdata;
+
+	if (!ok || files_parse_hash(answer, &a->file_hash) < 0)
+		a->file_hash = 0;
+	a->edited = a->file_hash != a->host->config->hash && !a->install_due && !a->installing;
+}
+
+/* Compares the file by what it says, not by its bytes: a changed comment changes nothing. */
+static void look_at_file(struct apply *a, ha_time now)
+{
+	const struct files_job job = {
+		.lane = FILES_DISK,
+		.limit_us = DISK_LIMIT_US,
+		.args = {"hash", a->path},
+		.text = a->text,
+		.n = strlen(a->text),
+		.done = on_compared,
+		.userdata = a,
+	};
+
+	if (!ha_time_reached(a->look_at, now))
+		return;
+	a->look_at = HA_TIME_NEVER;
+	if (files_run(a->files, &job) < 0)
+		a->look_at = ha_time_add(now, DISK_LIMIT_US);
+}
+
+static int on_change(sd_event_source *, const struct inotify_event *event, void *userdata)
+{
+	struct apply *a = userdata;
+
+	if (event->len == 0 || strcmp(event->name, strrchr(a->path, '/') + 1) != 0)
+		return 0;
+	a->look_at = ha_time_add(clock_boot(), CALM_US);
+	a->host->turn(a->host);
+	return 0;
+}
+
+/* If the file cannot be watched, nobody is warned of changes by hand, and that is all. */
+static void watch_file(struct apply *a)
+{
+	char folder[PATH_MAX];
+	int r;
+
+	(void)snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(a->path, '/') - a->path),
+		       a->path);
+	r = sd_event_add_inotify(a->host->event, &a->watch, *folder ? folder : "/",
+				 IN_CLOSE_WRITE | IN_MOVED_TO, on_change, a);
+	if (r < 0)
+		log_warning("cannot watch %s: %s", a->path, strerror(-r));
+}
+
+/* ---- time ---- */
+
+ha_time apply_deadline(const struct apply *a)
+{
+	ha_time at = a->fetching ? HA_TIME_NEVER : a->fetch_at;
+
+	at = ha_time_min(ha_time_min(at, a->again_at), a->look_at);
+	if (a->state == APPLY_READY)
+		at = ha_time_min(at, a->pending_until);
+	if (a->due)
+		at = ha_time_min(at, a->due_at);
+	if (a->install_due && !a->installing)
+		at = ha_time_min(at, a->install_at);
+	return at;
+}
+
+bool apply_dispatch(struct apply *a, ha_time now)
+{
+	if (a->state == APPLY_READY && ha_time_reached(a->pending_until, now)) {
+		if (apply_agreed(a)) {
+			a->pending_until = ha_time_add(now, APPLY_PENDING_US);
+		} else {
+			log_notice("discarding a new configuration that was never applied");
+			apply_forget(a);
+		}
+	}
+	if (ha_time_reached(a->install_at, now))
+		write_file(a, now);
+	look_at_file(a, now);
+	apply_look_for_newer(a, now);
+	end_removed(a, now);
+	return ha_time_reached(a->again_at, now);
+}
+
+/* ---- life cycle ---- */
+
+/* What was ready when the last agent ended: the cluster may have agreed on it since. */
+static int load_pending(struct apply *a)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = NULL;
+	char path[PATH_MAX];
+	int r;
+
+	if (!report)
+		return -ENOMEM;
+	if (snprintf(path, sizeof path, "%s/" CONFIG_PENDING, a->host->config->state_directory) >=
+	    (int)sizeof path)
+		return 0;
+	if (access(path, F_OK) < 0)
+		return 0;
+	r = config_text_load(path, &text, &(mode_t){0}, report);
+	if (r >= 0)
+		r = files_check_now(path, text, report);
+	if (r >= 0)
+		r = take_text(a, text, report);
+	if (r == -ENOMEM || r == -ENOEXEC)
+		return r;
+	if (r < 0 || a->pending->hash == a->host->config->hash || a->pending_restart) {
+		drop_pending(a);
+		(void)unlink(path); /* of no use, and replaced by the next one anyway */
+		return 0;
+	}
+	a->state = APPLY_READY;
+	a->given_up = true;
+	a->pending_until = ha_time_add(clock_boot(), APPLY_PENDING_US);
+	return 0;
+}
+
+static int find_path(const char *given, char path[PATH_MAX])
+{
+	char folder[PATH_MAX / 2];
+
+	if (given[0] == '/')
+		return snprintf(path, PATH_MAX, "%s", given) >= PATH_MAX ? -ENAMETOOLONG : 0;
+	if (!getcwd(folder, sizeof folder))
+		return -errno;
+	return snprintf(path, PATH_MAX, "%s/%s", folder, given) >= PATH_MAX ? -ENAMETOOLONG : 0;
+}
+
+/* Without a time of its own (some images have none) the file counts as written now. */
+static uint64_t written_wall_us(const char *path)
+{
+	struct stat st;
+
+	if (stat(path, &st) < 0 || st.st_mtim.tv_sec <= 0)
+		return clock_wall_us();
+	return (uint64_t)st.st_mtim.tv_sec * USEC_PER_SEC + (uint64_t)st.st_mtim.tv_nsec / 1000;
+}
+
+/* What is known of the configuration that the agent starts with. */
+static void look_back(struct apply *a)
+{
+	struct config_applied last;
+	int r = files_read_applied(a->host->config->state_directory, &last);
+
+	a->wall_us = written_wall_us(a->path);
+	if (r == -EBADMSG)
+		log_warning(CONFIG_APPLIED " in %s is damaged, ignoring",
+			    a->host->config->state_directory);
+	if (r < 0)
+		return;
+	a->generation_max = last.generation;
+	if (last.hash == a->host->config->hash) {
+		a->generation = last.generation;
+		a->wall_us = last.wall_us;
+		return;
+	}
+	log_notice("%s was changed since configuration %" PRIu64 " was applied", a->path,
+		   last.generation);
+}
+
+int apply_new(const struct apply_config *config, char *text, struct apply **ret)
+{
+	struct apply *a = calloc(1, sizeof *a);
+	int r;
+
+	if (!a) {
+		free(text);
+		return -ENOMEM;
+	}
+	*ret = a;
+	a->host = config->host;
+	a->files = config->files;
+	a->host->text = a->text = text;
+	a->pending_until = a->due_at = a->install_at = a->again_at = a->look_at = HA_TIME_NEVER;
+	a->fetch_at = ha_time_add(clock_boot(), APPLY_LOOK_US);
+	r = find_path(config->path, a->path);
+	if (r < 0)
+		return r;
+	look_back(a);
+	return load_pending(a);
+}
+
+void apply_started(struct apply *a)
+{
+	watch_file(a);
+	if (a->state == APPLY_READY)
+		tell_ready(a);
+}
+
+struct apply *apply_free(struct apply *a)
+{
+	if (!a)
+		return NULL;
+	drop_pending(a);
+	sd_event_source_disable_unref(a->watch);
+	free(a->former);
+	free(a->text);
+	free(a);
+	return NULL;
+}
+
+/* ---- clients that bring one ---- */
 
 static void drop_upload(struct upload *upload)
 {
@@ -218,7 +1141,7 @@ static bool add_found(json_t *prepared, const char *found)
 	return report->errors == 0;
 }
 
-static void on_kept(void *userdata, bool ok, const char *found)
+static void reply_prepared(void *userdata, bool ok, const char *found)
 {
 	struct api *api = userdata;
 	struct ctl_config *c = &api->ctl_config;
@@ -279,6 +1202,16 @@ static void refuse_prepare(struct ctl_call *call, int error)
 		ctl_refuse(call, "failed", "%s", strerror(-error));
 }
 
+/* Warns the person who applies what is pending, if the file here was changed by hand. */
+static void check_edits(const struct apply *a, struct config_report *report)
+{
+	if (a->edited && a->file_hash != a->pending->hash)
+		config_report_warning(report, 0,
+				      "%s was changed by hand on this node. That is not in force, "
+				      "and is replaced now",
+				      a->path);
+}
+
 static void on_checked(void *userdata, bool ok, const char *problems, size_t)
 {
 	struct api *api = userdata;
@@ -299,14 +1232,14 @@ static void on_checked(void *userdata, bool ok, const char *problems, size_t)
 		r = -ESTALE;
 	else
 		r = report->errors ? -EINVAL
-				   : apply_prepare(api->apply, text, report, on_kept, api);
+				   : apply_prepare(api->apply, text, report, reply_prepared, api);
 	if (r == -EINVAL) {
 		reply_problems(call, report);
 	} else if (r < 0) {
 		refuse_prepare(call, r);
 	} else {
 		if (c->by_people)
-			apply_check_edits(api->apply, report);
+			check_edits(api->apply, report);
 		c->preparing = call;
 		json_decref(c->prepared);
 		c->prepared = prepared_json(api, report);
@@ -481,7 +1414,7 @@ bool ctl_config_is_awaited(const struct api *api)
 	return false;
 }
 
-static void on_installed(void *userdata, bool ok, const char *why)
+static void reply_installed(void *userdata, bool ok, const char *why)
 {
 	struct api *api = userdata;
 	struct ctl_config *c = &api->ctl_config;
@@ -529,7 +1462,7 @@ void ctl_config_install(struct ctl_call *call, json_t *parameters, void *userdat
 			   "this node does not have the new configuration ready");
 		return;
 	}
-	r = apply_install(api->apply, generation, on_installed, api);
+	r = apply_install(api->apply, generation, reply_installed, api);
 	if (r < 0)
 		ctl_refuse(call, "failed", "%s", strerror(-r));
 	else

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_AGENT_APPLY_APPLY_H
-#define HF_AGENT_APPLY_APPLY_H
+#ifndef HF_AGENT_API_APPLY_H
+#define HF_AGENT_API_APPLY_H
 
 /*
  * Another configuration for an agent that runs (docs/operations.md, C1 to C4). A text comes from a
- * client (agent/api/config.c), or by its hash from a peer (fetch.c); it is checked, kept on disk as
+ * client (config.c), or by its hash from a peer (fetch.c); it is checked, kept on disk as
  * `config.pending` and told to the core as ready. When the cluster has agreed on it, swap.c
  * puts it in the place of the one in force, and then it is written to the configuration file.
  *
@@ -109,11 +109,6 @@ void apply_started(struct apply *apply);
 _must_check_ int apply_prepare(struct apply *apply, const char *text, struct config_report *report,
 			       apply_kept_fn kept, void *userdata);
 void apply_forget(struct apply *apply);
-/* Whoever wanted it applied has gone, perhaps with the word that the cluster agrees on it: it is
- * kept, but not agreed on any more (rule C7). */
-void apply_give_up(struct apply *apply);
-/* True if the cluster has agreed on what is pending: it cannot be forgotten any more. */
-bool apply_agreed(const struct apply *apply);
 
 /* CORE_ACTION_CONFIG. */
 void apply_action(struct apply *apply, const struct core_action *action);
@@ -128,33 +123,22 @@ _must_check_ bool apply_hand_on(struct apply *apply, ha_time now);
 void apply_done(struct apply *apply, ha_time now);
 /* The configuration could not be installed: it is tried again. */
 void apply_failed(struct apply *apply, ha_time now, const char *why);
-/* Writes what is pending to the file of an agent that has stopped; `installed` follows. */
-_must_check_ int apply_install(struct apply *apply, uint64_t generation, apply_kept_fn installed,
-			       void *userdata);
 
 ha_time apply_deadline(const struct apply *apply);
 /* True: the agent is to start again, with what was installed. */
 _must_check_ bool apply_dispatch(struct apply *apply, ha_time now);
 
 /*
- * judge.c: whether a node can take `config` as far as that changes or removes resources (rule C4).
+ * Whether a node can take `config` as far as that changes or removes resources (rule C4).
  * Else `why` says what has to stop first. `leave`: also if a resource is removed that did not stop,
  * which may go on running.
  */
 _must_check_ bool apply_can_take(const struct host *host, const struct config *config, uint8_t node,
 				 bool leave, char why[APPLY_PROBLEM]);
 
-/* core_regroups() of `config`, and whom it removes. apply_judge() sets
- * pending_reasons, and who can take what is pending. */
-_must_check_ int apply_regroups(const struct host *host, const struct config *config);
-node_mask apply_removes(const struct host *host, const struct config *config);
-bool apply_has_stopped(const struct host *host); /* its service; this agent runs */
-_must_check_ int apply_judge(struct apply *apply, const struct config *config);
 /* Why a configuration is not applied: in the status, and an event once for each generation and
  * reason. */
 void apply_problem(struct apply *apply, uint64_t generation, uint64_t hash, const char *why);
-/* Warns the person who applies what is pending, if the file here was changed by hand. */
-void apply_check_edits(const struct apply *apply, struct config_report *report);
 /* fetch.c: fetches what the cluster has agreed on, if it is newer than what is here. */
 #define APPLY_LOOK_US USEC_PER_SEC
 void apply_look_for_newer(struct apply *apply, ha_time now);

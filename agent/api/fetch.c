@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* A configuration that the cluster agreed on while this node was away is fetched from a peer that
  * has it (docs/operations.md, C2), from one after the other, with growing pauses. */
-#include "agent/apply/apply.h"
+#include "agent/api/apply.h"
 
 #include "agent/files/files.h"
 #include "include/config_take.h"
