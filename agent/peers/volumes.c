@@ -645,6 +645,8 @@ void volumes_reload(struct volumes *v)
 	look_for_program(v);
 	if (v->process.fd >= 0 && tell_settings(v) < 0)
 		companion_close(&v->process); /* it does not read: the end of its input ends it */
+	/* for the first copy here the program is started now, and told by on_opened() */
+	companion_dispatch(&v->process, clock_boot());
 }
 
 /* ---- time ---- */
