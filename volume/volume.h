@@ -42,7 +42,7 @@ struct volume {
 	bool between;	   /* it is the resource between the sites: see volume_between() */
 };
 
-/* ---- note.c: what `holdfast-volume watch` tells the others, a file for each volume ---- */
+/* ---- work.c: what `holdfast-volume watch` tells the others, a file for each volume ---- */
 
 void volume_describe(const struct volume_settings *settings, const struct volume_pair *pair,
 		     const char *folder, struct volume *ret);
@@ -65,7 +65,7 @@ _must_check_ int volume_note_pair(const struct volume *volume);
 /* False: it was made for another one. */
 bool volume_is_of_pair(const struct volume *volume);
 
-/* ---- work.c ---- */
+/* ---- work.c: locks and programs ---- */
 
 struct work {
 	const struct volume *v;
