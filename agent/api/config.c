@@ -288,10 +288,8 @@ static void clear_problem(struct apply *a)
 static void drop_pending(struct apply *a)
 {
 	a->pending = config_free(a->pending);
-	free(a->pending_text);
-	a->pending_text = NULL;
-	free(a->pending_reasons);
-	a->pending_reasons = NULL;
+	free(TAKE_PTR(a->pending_text));
+	free(TAKE_PTR(a->pending_reasons));
 	a->pending_successor = a->pending_removes_us = a->handing_on = a->given_up = false;
 	a->pending_until = HA_TIME_NEVER;
 	a->state = APPLY_NONE;
@@ -569,9 +567,8 @@ static void on_installed(void *userdata, bool ok, const char *answer, size_t)
 
 	a->installing = false;
 	if (a->installed) {
-		apply_kept_fn installed = a->installed;
+		apply_kept_fn installed = TAKE_PTR(a->installed);
 
-		a->installed = NULL;
 		installed(a->installed_userdata, ok, answer);
 		return;
 	}
@@ -1144,12 +1141,9 @@ static bool add_found(json_t *prepared, const char *found)
 static void reply_prepared(void *userdata, bool ok, const char *found)
 {
 	struct api *api = userdata;
-	struct ctl_config *c = &api->ctl_config;
-	struct ctl_call *call = c->preparing;
-	json_t *prepared = c->prepared;
+	struct ctl_call *call = TAKE_PTR(api->ctl_config.preparing);
+	json_t *prepared = TAKE_PTR(api->ctl_config.prepared);
 
-	c->preparing = NULL;
-	c->prepared = NULL;
 	if (ok && prepared && !add_found(prepared, found)) {
 		(void)json_object_set_new(prepared, "hash", json_string(""));
 		apply_forget(api->apply);
@@ -1417,10 +1411,8 @@ bool ctl_config_is_awaited(const struct api *api)
 static void reply_installed(void *userdata, bool ok, const char *why)
 {
 	struct api *api = userdata;
-	struct ctl_config *c = &api->ctl_config;
-	struct ctl_call *call = c->installing;
+	struct ctl_call *call = TAKE_PTR(api->ctl_config.installing);
 
-	c->installing = NULL;
 	if (!ok) {
 		log_err("cannot install the new configuration: %s", why);
 		if (call)
