@@ -68,21 +68,12 @@ static uint64_t objects_hash(const struct config *config)
  * hold the same. */
 int config_fill_hashes(struct config *config)
 {
-	_cleanup_free_ char *text = NULL;
-	size_t size;
-	struct config_printer printer = {.config = config,
-					 .out = open_memstream(&text, &size),
-					 .shared = true,
-					 .brief = &text};
-	struct config_place place = {0};
+	struct config_printer printer = {.config = config, .shared = true, .brief = true};
+	_cleanup_free_ char *text = config_print_by(&printer, CONFIG_FILE, config);
 
-	if (!printer.out)
+	if (!text)
 		return -ENOMEM;
-	while (config_print_next_object(&printer, &place))
-		;
-	if (fclose(printer.out) != 0)
-		return -ENOMEM;
-	config->hash = hash64(HASH64_INIT, text, size);
+	config->hash = hash64(HASH64_INIT, text, strlen(text));
 	config->safety_hash = safety_hash(config);
 	config->objects_hash = objects_hash(config);
 	return 0;

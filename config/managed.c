@@ -8,7 +8,6 @@
 #include <string.h>
 
 #define BEGIN "managed = {"
-#define HEAD  "# Holdfast writes what follows. To change it: holdfast volume --help\n"
 
 /* ---- as text ---- */
 
@@ -24,7 +23,8 @@ static const char *find_managed(const char *text)
 			return line;
 		line++;
 	}
-	return strncmp(before, HEAD, strlen(HEAD)) == 0 ? before : line;
+	return strncmp(before, CONFIG_MANAGED_HEAD, strlen(CONFIG_MANAGED_HEAD)) == 0 ? before
+										      : line;
 }
 
 char *config_join(const char *text, const char *from)
@@ -39,37 +39,16 @@ char *config_join(const char *text, const char *from)
 	return asprintf(&ret, "%.*s%s%s", (int)n, text, open ? "\n" : "", theirs) < 0 ? NULL : ret;
 }
 
-/* The lists of the file from this one on, as it has them. */
-static char *print_from(const struct config *config, enum config_section from, const char *head)
-{
-	const struct config_key *lists = config_section_keys[CONFIG_FILE];
-	struct config_printer printer = {.config = config, .file = true};
-	struct config_place place = {0};
-	char *text = NULL;
-	size_t size;
-
-	printer.out = open_memstream(&text, &size);
-	if (!printer.out)
-		return NULL;
-	while (lists[place.list].section != from)
-		place.list++;
-	(void)fputs(head, printer.out);
-	while (config_print_next_object(&printer, &place))
-		;
-	if (fclose(printer.out) == 0)
-		return text;
-	free(text);
-	return NULL;
-}
-
 char *config_print_managed(const struct config *config)
 {
-	return print_from(config, CONFIG_MANAGED, HEAD);
+	return config_print_by(&(struct config_printer){.config = config, .managed = true},
+			       CONFIG_FILE, config);
 }
 
 char *config_print_file(const struct config *config)
 {
-	_cleanup_free_ char *all = print_from(config, CONFIG_CLUSTER, "");
+	struct config_printer printer = {.config = config, .file = true};
+	_cleanup_free_ char *all = config_print_by(&printer, CONFIG_FILE, config);
 	_cleanup_free_ char *managed = config_print_managed(config);
 
 	return all && managed ? config_join(all, managed) : NULL;

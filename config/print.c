@@ -22,7 +22,7 @@ static void drop_default(const struct config_printer *p, const struct config_key
 
 	if (fflush(p->out) != 0 || ftell(p->out) == start)
 		return;
-	value = strstr(*p->brief + start, " = ");
+	value = strstr(p->text + start, " = ");
 	if (value && is_default(key, value + strlen(" = ")))
 		(void)fseek(p->out, start, SEEK_SET);
 }
@@ -53,145 +53,81 @@ static void print_keys(const struct config_printer *p, enum config_section secti
 		config_print_key(p, key, object, depth);
 }
 
-void config_print_keys(const struct config_printer *p, enum config_section section,
-		       const void *object)
-{
-	print_keys(p, section, object, 0);
-}
+/* ---- objects within others ---- */
 
-/* ---- lists of objects, one at a time ---- */
+#define TABS "\t\t\t\t"
 
-static void indent(const struct config_printer *p, int depth, const char *text)
-{
-	(void)fprintf(p->out, "%.*s%s", depth, "\t\t\t\t", text);
-}
-
-/* The key by which an object has others, or NULL. */
-static const struct config_key *inner_key(enum config_section section)
-{
-	const struct config_key *key = config_section_keys[section];
-
-	while (key->name && key->type)
-		key++;
-	return key->name ? key : NULL;
-}
-
-/* Object `i` of those that `object` has; resources stand in the order of their groups. */
+/* Object `i` of those that `parent` has by `key`; NULL: no more of them are printed. */
 static const void *inner_object(const struct config_printer *p, const struct config_key *key,
-				const void *object, size_t i)
+				const void *parent, size_t i)
 {
 	const struct config *config = p->config;
 	const struct resource_config *resource;
+	const void *object =
+		config_object(key->section == CONFIG_LEVEL ? parent : config, key->section, i);
 
-	if (!key || (key->section == CONFIG_WATCHDOG && (p->shared || !config->watchdog.device)))
+	if (key->section == CONFIG_WATCHDOG && (p->shared || !config->watchdog.device))
 		return NULL;
+	if (key->section == CONFIG_GROUP && p->file && object && config_group_is_own(object))
+		return NULL; /* and so are the groups behind it */
 	if (key->section != CONFIG_RESOURCE)
-		return config_object(key->section == CONFIG_LEVEL ? object : config, key->section,
-				     i);
+		return object;
 	for (size_t k = 0; (resource = config_object(config, CONFIG_RESOURCE, k)); k++)
-		if (&config->groups[resource->group] == object && i-- == 0)
+		if (&config->groups[resource->group] == parent && i-- == 0)
 			return resource;
 	return NULL;
 }
 
-/* One of a list, or the only one: the braces and what is within. */
-static void print_object(const struct config_printer *p, const struct config_key *key,
-			 const void *object, int depth)
+/* "key = { ... };", or "key = ( { ... }, { ... } );"; nothing if there are no such objects. */
+static void print_objects(const struct config_printer *p, const struct config_key *key,
+			  const void *parent, int depth)
 {
-	if (config_section_is_list(key->section)) {
-		indent(p, depth + 1, "{\n");
-		print_keys(p, key->section, object, depth + 2);
-	} else {
-		indent(p, depth, key->name);
-		(void)fputs(" = {\n", p->out);
-		print_keys(p, key->section, object, depth + 1);
-	}
-}
+	const bool list = config_section_is_list(key->section);
+	const void *object = inner_object(p, key, parent, 0);
 
-/* `last`: of a list, which ends too. */
-static void end_object(const struct config_printer *p, const struct config_key *key, int depth,
-		       bool last)
-{
-	bool list = config_section_is_list(key->section);
-
-	indent(p, list ? depth + 1 : depth, list ? "}" : "};\n");
-	if (list && !last)
-		(void)fputs(",\n", p->out);
-	if (!list || !last)
+	if (!object)
 		return;
-	(void)fputc('\n', p->out);
-	indent(p, depth, ");\n");
-}
-
-static void begin_list(const struct config_printer *p, const struct config_key *key, int depth)
-{
-	if (!config_section_is_list(key->section))
-		return;
-	indent(p, depth, key->name);
-	(void)fputs(" = (\n", p->out);
-}
-
-/* Object `i` of a list of the file. */
-static const void *top_object(const struct config_printer *p, enum config_section section, size_t i)
-{
-	const void *object = config_object(p->config, section, i);
-	bool own = p->file && object && section == CONFIG_GROUP && config_group_is_own(object);
-
-	return own ? NULL : object; /* and so are those behind it */
-}
-
-bool config_print_next_object(const struct config_printer *p, struct config_place *place)
-{
-	const struct config_key *key = &config_section_keys[CONFIG_FILE][place->list], *inner;
-	const void *object, *within;
-	int depth;
-
-	while (key->name && !top_object(p, key->section, 0))
-		key = &config_section_keys[CONFIG_FILE][++place->list];
-	if (!key->name)
-		return false;
-	object = top_object(p, key->section, place->object);
-	inner = inner_key(key->section);
-	within = inner_object(p, inner, object, place->within);
-	depth = config_section_is_list(key->section) ? 2 : 1;
-	if (!place->inside) {
-		if (place->object == 0)
-			begin_list(p, key, 0);
-		print_object(p, key, object, 0);
-		if (within)
-			begin_list(p, inner, depth);
-	} else {
-		print_object(p, inner, within, depth);
-		within = inner_object(p, inner, object, ++place->within);
-		end_object(p, inner, depth, !within);
+	(void)fprintf(p->out, "%.*s%s = %s", depth, TABS, key->name, list ? "(\n" : "");
+	for (size_t i = 1; object; i++) {
+		(void)fprintf(p->out, "%.*s{\n", list ? depth + 1 : 0, TABS);
+		print_keys(p, key->section, object, depth + list + 1);
+		for (const struct config_key *inner = config_section_keys[key->section];
+		     inner->name; inner++)
+			if (!inner->type)
+				print_objects(p, inner, object, depth + list + 1);
+		object = inner_object(p, key, parent, i);
+		(void)fprintf(p->out, "%.*s}%s\n", depth + list, TABS,
+			      object ? ","
+			      : list ? ""
+				     : ";");
 	}
-	place->inside = within != NULL;
-	if (within)
-		return true;
-	object = top_object(p, key->section, ++place->object);
-	end_object(p, key, 0, !object);
-	place->within = 0;
-	if (!object || !config_section_is_list(key->section)) {
-		place->object = 0;
-		place->list++;
-	}
-	return true;
+	if (list)
+		(void)fprintf(p->out, "%.*s);\n", depth, TABS);
+}
+
+/* ---- as a text ---- */
+
+char *config_print_by(struct config_printer *p, enum config_section section, const void *object)
+{
+	size_t size;
+
+	p->out = open_memstream(&p->text, &size);
+	if (!p->out)
+		return NULL;
+	if (p->managed)
+		(void)fputs(CONFIG_MANAGED_HEAD, p->out);
+	print_keys(p, section, object, 0);
+	for (const struct config_key *key = config_section_keys[CONFIG_FILE];
+	     section == CONFIG_FILE && key->name; key++)
+		if (!p->managed || key->section >= CONFIG_MANAGED)
+			print_objects(p, key, p->config, 0);
+	if (fclose(p->out) == 0)
+		return p->text;
+	free(p->text);
+	return NULL;
 }
 
 char *config_print(const struct config *config)
 {
-	struct config_place place = {0};
-	char *ret = NULL;
-	size_t size;
-	FILE *out = open_memstream(&ret, &size);
-
-	if (!out)
-		return NULL;
-	while (config_print_next_object(&(struct config_printer){.config = config, .out = out},
-					&place))
-		;
-	if (fclose(out) == 0)
-		return ret;
-	free(ret);
-	return NULL;
+	return config_print_by(&(struct config_printer){.config = config}, CONFIG_FILE, config);
 }

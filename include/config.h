@@ -576,24 +576,17 @@ char *config_add_group(const char *text, const char *entry);
 #define CONFIG_HIDDEN "(hidden)"
 struct config_printer {
 	const struct config *config;
-	FILE *out;
-	bool hide;   /* values that may hold a secret: CONFIG_HIDDEN stands there */
-	bool shared; /* without what is each node's own business */
-	bool file;   /* without groups that are nowhere in the file */
-	/* What `out` writes to, if it is of open_memstream(): keys that have their default are left
-	 * out. */
-	char *const *brief;
+	bool hide;    /* values that may hold a secret: CONFIG_HIDDEN stands there */
+	bool shared;  /* without what is each node's own business */
+	bool file;    /* without groups that are nowhere in the file */
+	bool managed; /* only the part that agents write */
+	bool brief;   /* without keys that have their default */
+	FILE *out;    /* of config_print_by() itself, which writes to `text` */
+	char *text;
 };
-/* The keys of one object, a line each. */
-void config_print_keys(const struct config_printer *printer, enum config_section section,
-		       const void *object);
-/* Everything, object by object. False: that was all. */
-struct config_place {
-	uint8_t list; /* which of those at the top level */
-	size_t object, within;
-	bool inside; /* an object, before one of those that it has */
-};
-bool config_print_next_object(const struct config_printer *printer, struct config_place *place);
+/* The keys of one object, a line each; of CONFIG_FILE: everything. Allocated, NULL on -ENOMEM. */
+char *config_print_by(struct config_printer *printer, enum config_section section,
+		      const void *object);
 /* The resolved configuration, which parses back to the same. Allocated, NULL on -ENOMEM. */
 char *config_print(const struct config *config);
 

@@ -10,20 +10,11 @@
 /* Of one object; NULL: of all. */
 static json_t *print(const struct question *q, const struct kind *kind, const char *object)
 {
-	_cleanup_free_ char *text = NULL;
-	size_t size;
-	struct config_printer printer = {
-		.config = q->config, .out = open_memstream(&text, &size), .hide = !q->admin};
-	struct config_place place = {0};
+	struct config_printer printer = {.config = q->config, .hide = !q->admin};
+	_cleanup_free_ char *text = object ? config_print_by(&printer, kind->section, object)
+					   : config_print_by(&printer, CONFIG_FILE, q->config);
 
-	if (!printer.out)
-		return NULL;
-	if (object)
-		config_print_keys(&printer, kind->section, object);
-	else
-		while (config_print_next_object(&printer, &place))
-			;
-	return fclose(printer.out) == 0 ? status_text(text) : NULL;
+	return text ? status_text(text) : NULL;
 }
 
 json_t *answer_config(struct question *q)

@@ -389,18 +389,15 @@ TEST(defaults_are_not_hashed)
 	for (int section = 0; section < CONFIG_SECTION_COUNT_; section++) {
 		for (size_t i = 0; (object = config_object(config, section, i)); i++) {
 			for (key = NULL; (key = config_key_next(section, object, key));) {
-				char *text = NULL;
+				struct config_printer printer = {.config = config, .brief = true};
 				size_t size;
-				struct config_printer printer = {
-					.config = config,
-					.out = open_memstream(&text, &size),
-					.brief = &text};
 
+				printer.out = open_memstream(&printer.text, &size);
 				config_print_key(&printer, key, object, 0);
 				assert_int_equal(fclose(printer.out), 0);
 				if (size && key->fallback && !strstr(set, key->name))
-					fail_msg("default %s: %s", key->fallback, text);
-				free(text);
+					fail_msg("default %s: %s", key->fallback, printer.text);
+				free(printer.text);
 			}
 		}
 	}

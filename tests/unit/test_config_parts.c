@@ -98,28 +98,14 @@ TEST(objects)
 	(void)config_free(config);
 }
 
-/* Object by object it is the same text as in one go. */
-TEST(pieces)
+TEST(one_object)
 {
 	struct config *config = load(TEXT);
-	struct config_place place = {0};
 	struct config_printer printer = {.config = config};
-	char *whole = config_print(config), *text = NULL;
-	size_t size, n = 0;
+	char *text = config_print_by(&printer, CONFIG_GROUP, &config->groups[1]);
 
-	printer.out = open_memstream(&text, &size);
-	while (config_print_next_object(&printer, &place))
-		n++;
-	assert_int_equal(fclose(printer.out), 0);
-	assert_int_equal(n, 9); /* three sections, three nodes, two groups, a resource */
-	assert_string_equal(text, whole);
-	free(text);
-	printer.out = open_memstream(&text, &size);
-	config_print_keys(&printer, CONFIG_GROUP, &config->groups[1]);
-	assert_int_equal(fclose(printer.out), 0);
 	assert_int_equal(strncmp(text, "name = \"h\";\nnodes = [ \"n1\",", 27), 0);
 	free(text);
-	free(whole);
 	(void)config_free(config);
 }
 
