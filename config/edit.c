@@ -2,6 +2,7 @@
 /* The lists of nodes and groups in a file that people have written: all else stays as it is,
  * comments too. */
 #include "config/internal.h"
+#include "util/conftext.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -10,43 +11,16 @@
 /* Behind white space and comments. */
 static const char *next_mark(const char *at)
 {
-	while (*at) {
-		const char *end = NULL;
-
-		if (*at == '#' || strncmp(at, "//", 2) == 0)
-			end = strchr(at, '\n');
-		else if (strncmp(at, "/*", 2) == 0)
-			end = strstr(at + 2, "*/");
-		else if (!isspace((unsigned char)*at))
-			return at;
-		else
-			end = at;
-		if (!end)
-			return "";
-		at = end + (*end == '*' ? 2 : 1);
-	}
-	return at;
-}
-
-static const char *behind_word(const char *at)
-{
-	while (isalnum((unsigned char)*at) || *at == '_' || *at == '-' || *at == '*')
-		at++;
-	return at;
-}
-
-static const char *behind_string(const char *at)
-{
-	for (at++; *at && *at != '"'; at++)
-		at += *at == '\\' && at[1];
-	return *at ? at + 1 : at;
+	while (at && (isspace((unsigned char)*at) || *at == '#' || *at == '/'))
+		at = conftext_behind(at);
+	return at ? at : "";
 }
 
 static bool is_word(const char *at, const char *word)
 {
 	size_t n = strlen(word);
 
-	return strncmp(at, word, n) == 0 && behind_word(at) == at + n;
+	return strncmp(at, word, n) == 0 && conftext_behind(at) == at + n;
 }
 
 /* The string from `at` to `end`, if it is not one of several that belong together. */
@@ -95,16 +69,14 @@ static struct scan scan(const char *text, const char *list, const char *name)
 	struct scan s = {.list = list, .name = name, .word = ""};
 
 	for (const char *at = next_mark(text), *end; *at; at = next_mark(end)) {
-		end = behind_word(at);
-		if (*at == '"') {
-			end = behind_string(at);
+		end = conftext_behind(at);
+		if (end && *at == '"') {
 			s.is_it |= name && s.inside && s.depth == 2 && is_word(s.word, "name") &&
 				   is_text(at, end, name);
 			s.word = "";
-		} else if (end > at) {
+		} else if (isalnum((unsigned char)*at)) {
 			s.word = at;
 		} else {
-			end = at + 1;
 			take_mark(&s, at);
 			s.whole = s.inside && s.depth == 0;
 			if (s.whole)

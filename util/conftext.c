@@ -3,180 +3,128 @@
 #include "util/why.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #define DEPTH_MAX  16
 #define KEYS_MAX   64 /* of one group: twice what any section knows */
 #define DIGITS_MAX 9  /* fits in 31 bits whatever they are */
 
+#define DIGITS	   "0123456789"
+#define NAME_START "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ*"
+
+const char *conftext_behind(const char *at)
+{
+	if (*at == '#' || strncmp(at, "//", 2) == 0)
+		return at + strcspn(at, "\n");
+	if (strncmp(at, "/*", 2) == 0) {
+		at = strstr(at + 2, "*/");
+		return at ? at + 2 : NULL;
+	}
+	if (*at == '"') {
+		for (at++; *at && *at != '"'; at++)
+			at += *at == '\\' && at[1];
+		return *at ? at + 1 : NULL;
+	}
+	if (strchr(NAME_START, *at))
+		return at + strspn(at, NAME_START DIGITS "_-");
+	return strchr(DIGITS, *at) ? at + strspn(at, NAME_START DIGITS "_.") : at + 1;
+}
+
+/* ---- what is refused ---- */
+
 struct scan {
-	const char *at;
-	unsigned int line;
+	const char *text;
 	unsigned int depth;
 	unsigned int keys[DEPTH_MAX + 1]; /* at each open depth */
 	struct conftext_problem *problem;
 };
 
-#define refuse(problem, at, ...) \
-	((problem)->line = (at), \
-	 say_why((problem)->why, sizeof(problem)->why, -EINVAL, __VA_ARGS__))
-
-static bool is_digit(char c)
+/* 0 for NULL. */
+static unsigned int line_of(const char *text, const char *at)
 {
-	return c >= '0' && c <= '9';
+	unsigned int line = at != NULL;
+
+	for (; at && text < at; text++)
+		line += *text == '\n';
+	return line;
 }
 
-static bool is_name_start(char c)
-{
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '*';
-}
-
-static bool is_word(char c)
-{
-	return is_name_start(c) || is_digit(c) || c == '_';
-}
+#define refuse(scan, at, ...)                               \
+	((scan)->problem->line = line_of((scan)->text, at), \
+	 say_why((scan)->problem->why, sizeof(scan)->problem->why, -EINVAL, __VA_ARGS__))
 
 /* The library knows @include at the beginning of a line only, whatever surrounds it. */
-static int refuse_includes(const char *text, struct conftext_problem *problem)
+static int check_includes(struct scan *scan)
 {
-	static const char directive[] = "@include";
-	unsigned int line = 1;
-
-	for (const char *p = text; p; line++) {
-		const char *word = p + strspn(p, " \t");
-
-		if (strncmp(word, directive, sizeof directive - 1) == 0)
-			return refuse(problem, line,
+	for (const char *at = scan->text; *at; at += strcspn(at, "\n")) {
+		at += strspn(at, " \t\n");
+		if (strncmp(at, "@include", strlen("@include")) == 0)
+			return refuse(scan, at,
 				      "@include is not supported. The whole configuration must be "
 				      "in one file");
-		p = strchr(p, '\n');
-		if (p)
-			p++;
 	}
 	return 0;
 }
 
-static int skip_line(struct scan *scan)
+/* `end`: NULL if the string is not closed. */
+static int check_string(struct scan *scan, const char *at, const char *end)
 {
-	scan->at += strcspn(scan->at, "\n");
-	return 0;
+	for (const char *c = at; *c && c != end; c++)
+		if (*c == '\\' && c[1] && strncmp(++c, "x00", 3) == 0)
+			return refuse(scan, c, "\\x00 is not allowed in a string");
+	return end ? 0 : refuse(scan, at, "string is not closed: '\"' is missing");
 }
 
-static int skip_comment(struct scan *scan)
+static int check_number(struct scan *scan, const char *at, size_t n)
 {
-	unsigned int start = scan->line;
-
-	for (scan->at += 2; *scan->at; scan->at++) {
-		if (scan->at[0] == '*' && scan->at[1] == '/') {
-			scan->at += 2;
-			return 0;
-		}
-		if (*scan->at == '\n')
-			scan->line++;
-	}
-	return refuse(scan->problem, start, "comment is not closed: \"*/\" is missing");
-}
-
-static int skip_string(struct scan *scan)
-{
-	unsigned int start = scan->line;
-
-	for (scan->at++; *scan->at && *scan->at != '"'; scan->at++) {
-		if (*scan->at == '\n')
-			scan->line++;
-		if (*scan->at != '\\' || !scan->at[1])
-			continue;
-		scan->at++;
-		if (strncmp(scan->at, "x00", 3) == 0)
-			return refuse(scan->problem, scan->line,
-				      "\\x00 is not allowed in a string");
-		if (*scan->at == '\n')
-			scan->line++;
-	}
-	if (!*scan->at)
-		return refuse(scan->problem, start, "string is not closed: '\"' is missing");
-	scan->at++;
-	return 0;
-}
-
-static int skip_word(struct scan *scan)
-{
-	while (is_word(*scan->at) || *scan->at == '-')
-		scan->at++;
-	return 0;
-}
-
-static int skip_number(struct scan *scan)
-{
-	const char *start = scan->at;
-	size_t n;
-
-	while (is_word(*scan->at) || *scan->at == '.')
-		scan->at++;
-	n = (size_t)(scan->at - start);
 	if (n > DIGITS_MAX)
-		return refuse(scan->problem, scan->line,
+		return refuse(scan, at,
 			      "number %.*s%s is too long: no number here has more than %d digits",
-			      n > 20 ? 20 : (int)n, start, n > 20 ? "..." : "", DIGITS_MAX);
-	if (n > 1 && start[0] == '0' && is_digit(start[1]))
-		return refuse(scan->problem, scan->line,
+			      n > 20 ? 20 : (int)n, at, n > 20 ? "..." : "", DIGITS_MAX);
+	if (n > 1 && at[0] == '0' && strchr(DIGITS, at[1]))
+		return refuse(scan, at,
 			      "number %.*s must not begin with 0: it could be read as octal",
-			      (int)n, start);
+			      (int)n, at);
 	return 0;
 }
 
-static int skip_mark(struct scan *scan)
+static int check_token(struct scan *scan, const char *at, const char *end)
 {
-	char c = *scan->at++;
-
-	if (c == '\n')
-		scan->line++;
-	if (c == '{' || c == '(' || c == '[') {
+	if (*at == '"')
+		return check_string(scan, at, end);
+	if (!end)
+		return refuse(scan, at, "comment is not closed: \"*/\" is missing");
+	if (strchr(DIGITS, *at))
+		return check_number(scan, at, (size_t)(end - at));
+	if (strchr("{([", *at)) {
 		if (scan->depth == DEPTH_MAX)
-			return refuse(scan->problem, scan->line,
-				      "brackets are nested more than %d deep", DEPTH_MAX);
+			return refuse(scan, at, "brackets are nested more than %d deep", DEPTH_MAX);
 		scan->keys[++scan->depth] = 0;
 	}
-	if ((c == '}' || c == ')' || c == ']') && scan->depth)
+	if (strchr("})]", *at) && scan->depth)
 		scan->depth--;
-	if ((c == '=' || c == ':') && ++scan->keys[scan->depth] > KEYS_MAX)
-		return refuse(scan->problem, scan->line,
-			      "more than %d keys in one group: is a '}' missing above?", KEYS_MAX);
+	if (strchr("=:", *at) && ++scan->keys[scan->depth] > KEYS_MAX)
+		return refuse(scan, at, "more than %d keys in one group: is a '}' missing above?",
+			      KEYS_MAX);
 	return 0;
-}
-
-static int skip_token(struct scan *scan)
-{
-	const char *p = scan->at;
-
-	if (p[0] == '#' || (p[0] == '/' && p[1] == '/'))
-		return skip_line(scan);
-	if (p[0] == '/' && p[1] == '*')
-		return skip_comment(scan);
-	if (p[0] == '"')
-		return skip_string(scan);
-	if (is_name_start(p[0]))
-		return skip_word(scan);
-	if (is_digit(p[0]))
-		return skip_number(scan);
-	return skip_mark(scan);
 }
 
 int conftext_check(const char *name, const char *text, size_t max, struct conftext_problem *problem)
 {
-	struct scan scan = {.at = text, .line = 1, .problem = problem};
+	struct scan scan = {.text = text, .problem = problem};
 
 	if (strnlen(text, max + 1) > max)
-		return refuse(problem, 0, "%.100s is larger than %zu bytes", name, max);
+		return refuse(&scan, NULL, "%.100s is larger than %zu bytes", name, max);
 	if (strncmp(text, "\xef\xbb\xbf", 3) == 0)
 		return refuse(
-			problem, 1,
+			&scan, text,
 			"the file begins with a byte order mark. Save it as UTF-8 without one");
-	if (refuse_includes(text, problem) < 0)
+	if (check_includes(&scan) < 0)
 		return -EINVAL;
-	while (*scan.at)
-		if (skip_token(&scan) < 0)
+	for (const char *at = text, *end; *at; at = end) {
+		end = conftext_behind(at);
+		if (check_token(&scan, at, end) < 0)
 			return -EINVAL;
+	}
 	return 0;
 }

@@ -22,5 +22,8 @@ struct conftext_problem {
 /* `name` stands in messages; `max`: bytes it may have. -EINVAL: *problem is the first one. */
 _must_check_ int conftext_check(const char *name, const char *text, size_t max,
 				struct conftext_problem *problem);
+/* Where the token ends that begins at `at`, which is not the end of the text: a comment, string,
+ * name, number, or any one character. NULL: a comment or string is not closed. */
+const char *conftext_behind(const char *at);
 
 #endif
