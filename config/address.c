@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Addresses: of links, of what monitors ask, and URLs with one in them. */
+/* Addresses: of links, of what monitors ask, of etcd, and URLs with one in them. */
 #include "config/internal.h"
 #include "util/address.h"
 #include "util/parse.h"
@@ -203,22 +203,28 @@ static void print_url(struct config_slot *slot)
 		config_put_text(slot, shown);
 }
 
+/* ---- members of etcd ---- */
+
+static int parse_endpoint(const struct config_slot *slot, const char *text, struct config_why *why)
+{
+	size_t n = strlen(text);
+
+	if ((strncmp(text, "http://", 7) != 0 && strncmp(text, "https://", 8) != 0) ||
+	    n >= ETCD_URL_SIZE || strpbrk(text, " \t@") || text[n - 1] == '/')
+		return config_why_set(why,
+				      "must be a URL such as \"https://192.0.2.20:2379\", with at "
+				      "most %d characters",
+				      ETCD_URL_SIZE - 1);
+	return config_add_word(slot, text);
+}
+
 /* ---- types ---- */
 
-#define LIST                                                                     \
-	.expect = "a list of addresses, such as [ \"10.0.0.1\", \"10.1.0.1\" ]", \
-	.kinds = KIND_LIST | KIND_STRING
+#define LIST STRINGS("a list of addresses, such as [ \"10.0.0.1\", \"10.1.0.1\" ]")
 
-const struct config_type config_type_links = {LIST, .parse = parse_link, .print = print_links};
-const struct config_type config_type_addresses = {
-	LIST, .parse = parse_address, .print = config_print_words, .free = config_free_words};
-const struct config_type config_type_address = {.expect = "an address in quotes",
-						.kinds = KIND_STRING,
-						.parse = parse_address,
-						.print = config_print_text,
-						.free = config_free_text};
-const struct config_type config_type_url = {.expect = "a URL in quotes",
-					    .kinds = KIND_STRING,
-					    .parse = parse_url,
-					    .print = print_url,
-					    .free = config_free_text};
+TYPE(links, LIST, .parse = parse_link, .print = print_links);
+TYPE(addresses, LIST, .parse = parse_address, WORDS);
+TYPE(address, STRING("an address in quotes"), .parse = parse_address, TEXT);
+TYPE(url, STRING("a URL in quotes"), .parse = parse_url, .print = print_url,
+     .free = config_free_text);
+TYPE(endpoints, STRINGS("a list of URLs in quotes"), .parse = parse_endpoint, WORDS);

@@ -212,6 +212,39 @@ bool config_group_needs_kernel(const struct config *config, uint16_t group)
 	return false;
 }
 
+/* ---- two sites, of which one is active (docs/sites.md) ---- */
+
+const struct site_config *config_partner(const struct config *config)
+{
+	for (uint8_t i = 0; i < config->n_sites; i++)
+		if (config->sites[i].cluster_uuid && config->managed.uuid)
+			return &config->sites[i];
+	return NULL;
+}
+
+bool config_group_by_site(const struct config *config, uint16_t group)
+{
+	return config->groups[group].site && config->site.etcd;
+}
+
+uint64_t config_site_margin_us(const struct config *config)
+{
+	uint64_t watchdog = 2 * config->watchdog.timeout_us,
+		 margin = config->timing.lease_margin_us;
+
+	return config->watchdog.device && watchdog > margin ? watchdog : margin;
+}
+
+/* As core/site.c has it, with the timeout ratio 1. */
+uint64_t config_site_wait_us(const struct config *config)
+{
+	const struct timing_config *t = &config->timing;
+	uint64_t both = config->site.lease_us + t->lease_us;
+
+	return both + both / 1000000 * t->drift_ppm + config_site_margin_us(config) +
+	       t->lease_margin_us + t->stall_timeout_us;
+}
+
 /* ---- monitors ---- */
 
 uint16_t config_monitor_group(const struct config *config, const struct monitor_config *m)

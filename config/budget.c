@@ -6,14 +6,10 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* Vectors are sent at once when they change: a few one-way trips on a LAN. */
 #define VIEW_TYPICAL_US (2 * USEC_PER_MSEC)
-
-static uint64_t max_u64(uint64_t a, uint64_t b)
-{
-	return a > b ? a : b;
-}
 
 /* `after` counts from the last beat that was heard: sent up to one interval before the cut. */
 static struct config_span span_after_beat(uint64_t after, uint64_t interval)
@@ -43,10 +39,10 @@ static void fence_times(const struct config *config, struct config_times *times)
 			others = all;
 			all += tries * config_fence_level_us(config, i, l);
 		}
-		before = max_u64(before, others);
-		first = max_u64(first, tries * config_fence_level_us(config, i, 0));
-		last = max_u64(last, all);
-		delay = max_u64(delay, config->nodes[i].fence_delay_us);
+		before = MAX(before, others);
+		first = MAX(first, tries * config_fence_level_us(config, i, 0));
+		last = MAX(last, all);
+		delay = MAX(delay, config->nodes[i].fence_delay_us);
 	}
 	*fenced = times->view;
 	fenced->best_us += first < FENCE_BEST_US ? first : FENCE_BEST_US;
@@ -90,8 +86,8 @@ static void disk_times(const struct config *config, struct config_times *times)
 	times->view.typical_us += 2 * t->interval_us + 2 * ROUND_TYPICAL_US;
 	times->view.worst_us += 2 * t->interval_us + claim;
 	times->held_us = hold + hold * t->drift_ppm / 1000000 + t->lease_margin_us; /* B6, 1 */
-	times->alone_us = max_u64(t->startup_wait_us, times->held_us + t->timeout_us + claim) +
-			  t->interval_us;
+	times->alone_us =
+		MAX(t->startup_wait_us, times->held_us + t->timeout_us + claim) + t->interval_us;
 }
 
 static bool every_group_has_address(const struct config *config)
@@ -138,11 +134,10 @@ void config_times(const struct config *config, struct config_times *ret)
 	times.lease = span_after_beat(lease, t->interval_us);
 	if (config_has_arbiter(config))
 		arbiter_times(config, lease, &times);
-	times.takeover.best_us = max_u64(times.view.best_us, times.lease.best_us);
-	times.takeover.typical_us = max_u64(times.view.typical_us, times.lease.typical_us);
+	times.takeover.best_us = MAX(times.view.best_us, times.lease.best_us);
+	times.takeover.typical_us = MAX(times.view.typical_us, times.lease.typical_us);
 	/* The order to the new owner lost once. */
-	times.takeover.worst_us =
-		max_u64(times.view.worst_us, times.lease.worst_us) + t->interval_us;
+	times.takeover.worst_us = MAX(times.view.worst_us, times.lease.worst_us) + t->interval_us;
 	if (config->takeover == TAKEOVER_FENCE) {
 		fence_times(config, &times);
 		times.takeover = times.fenced;
@@ -162,9 +157,9 @@ uint64_t config_group_start_limit(const struct config *config, uint16_t group, b
 		if (resource->group != group)
 			continue;
 		for (uint8_t k = 0; k < resource->n_deps; k++)
-			end[i] = max_u64(end[i], end[resource->deps[k]]);
+			end[i] = MAX(end[i], end[resource->deps[k]]);
 		end[i] += resource->start_timeout_us * (resource->start_retries + 1U);
-		last = max_u64(last, end[i]);
+		last = MAX(last, end[i]);
 		*ret_programs |= !resource_is_brief(resource);
 	}
 	return last;

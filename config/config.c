@@ -2,9 +2,11 @@
 /* Loading of a configuration from beginning to end. */
 #include "config/internal.h"
 #include "include/config_take.h"
+#include "include/resource.h"
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* What its keys allocated. */
 static void free_fields(enum config_section section, void *object)
@@ -44,6 +46,74 @@ static void config_freep(struct config **config)
 	(void)config_free(*config);
 }
 
+/* ---- times: one number, the detection time, gives all others ---- */
+
+#define NODES_FEW 8
+
+static void set_default(uint64_t *field, uint64_t v)
+{
+	if (*field == 0)
+		*field = v;
+}
+
+static void set_default32(uint32_t *field, uint32_t v)
+{
+	if (*field == 0)
+		*field = v;
+}
+
+/*
+ * Short where a failover that was not needed costs little, and nothing but our own kernel programs
+ * has to answer in time: floating IPs, and a majority that decides. What else a failover does takes
+ * seconds anyway (start programs, switch a machine off), and many nodes would send each other too
+ * many heartbeats. Who sets single times sets them for 1 s.
+ */
+static uint64_t usual_detection_us(const struct config *config)
+{
+	const struct timing_config *t = &config->timing;
+
+	if (t->interval_us || t->timeout_us || t->lease_us)
+		return USEC_PER_SEC;
+	if (config->takeover != TAKEOVER_LEASE || config_has_quorum_disk(config) ||
+	    config_has_arbiter(config) || config->kernel_support == KERNEL_SUPPORT_OFF ||
+	    config_count_nodes(config) > NODES_FEW)
+		return USEC_PER_SEC;
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (!resource_is_brief(&config->resources[i]))
+			return USEC_PER_SEC;
+	return MS(250);
+}
+
+/* A missing heartbeat is asked for again at once (protocol.md, D6), so a few do. */
+static uint64_t usual_interval_us(uint64_t detection_us)
+{
+	uint64_t us = MAX(detection_us / 10, MS(50)), most = detection_us / 5;
+
+	return MAX(CONFIG_INTERVAL_MIN, MIN(MIN(us, most), CONFIG_INTERVAL_MAX));
+}
+
+void config_derive_timing(struct timing_config *t)
+{
+	uint64_t d = t->detection_us;
+
+	set_default(&t->interval_us, usual_interval_us(d));
+	set_default(&t->timeout_us, d);
+	set_default(&t->stall_timeout_us, MAX(SECONDS(5), t->timeout_us));
+	/* Longer than the silence that counts as failure, so that detection and not the lease is
+	 * what a node with late beats runs into; by little, since a takeover waits for it. */
+	set_default(&t->lease_us, d + MAX(t->interval_us, d / 5));
+	set_default(&t->lease_margin_us, MAX(MS(2), t->lease_us / 20));
+	set_default32(&t->drift_ppm, CONFIG_DRIFT_PPM);
+	set_default(&t->startup_wait_us, MAX(SECONDS(10), 10 * d));
+	set_default(&t->request_timeout_us, MAX(SECONDS(10), 5 * d));
+	set_default32(&t->late_percent, CONFIG_LATE_PERCENT);
+	set_default32(&t->flap_limit, CONFIG_FLAP_LIMIT);
+	set_default(&t->flap_window_us, MAX(SECONDS(60), 60 * d));
+	set_default(&t->failure_expiry_us, MAX(SECONDS(60), 60 * d));
+	set_default(&t->quarantine_us, MAX(SECONDS(30), 30 * d));
+	set_default(&t->quarantine_max_us, MAX(SECONDS(30 * 60), t->quarantine_us));
+}
+
 /* ---- loading ---- */
 
 int config_make(const char *text, const struct config_checker *checker, struct config **ret,
@@ -61,7 +131,7 @@ int config_make(const char *text, const struct config_checker *checker, struct c
 	if (config_parse(text, checker, config, report, &parts) < 0)
 		return -EINVAL;
 	if (config->timing.detection_us == 0)
-		config->timing.detection_us = config_usual_detection_us(config);
+		config->timing.detection_us = usual_detection_us(config);
 	config_derive_timing(&config->timing);
 	least = config_watchdog_margin_us(config, &config->watchdog);
 	if (config_key_line(config, "lease_margin") == 0 && config->timing.lease_margin_us < least)

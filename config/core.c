@@ -168,6 +168,23 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 	}
 }
 
+static void site_to_core(const struct config *config, struct core_config *ret)
+{
+	const struct site_config *other = config_partner(config);
+	const struct own_site_config *site = &config->site;
+
+	if (!other || !site->address)
+		return;
+	ret->site = true;
+	ret->site_odd = strcmp(config->managed.uuid, other->cluster_uuid) > 0;
+	ret->site_wait_us = site->start_wait_us;
+	if (!site->etcd)
+		return;
+	ret->site_lease_us = site->lease_us;
+	ret->site_margin_us = config_site_margin_us(config);
+	ret->site_failover_us = site->failover_after_us;
+}
+
 /*
  * docs/kernel.md, K19: where beats are few, a lull saves nothing worth its rules. An agent that
  * hangs in its sleep is found so much later, which has to be little beside stall_timeout.
@@ -204,5 +221,5 @@ void config_to_core(const struct config *config, uint8_t self, struct core_confi
 	fencing_to_core(config, ret);
 	objects_to_core(config, ret);
 	volumes_to_core(config, ret);
-	config_site_to_core(config, ret);
+	site_to_core(config, ret);
 }

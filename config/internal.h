@@ -31,6 +31,13 @@ bool config_names_secret(const char *name, size_t n);
 /* Whether a value has one in it, as in "user=a,password=b" or "http://a:b@host/". */
 bool config_secret_within(const char *text);
 
+/* For the definitions of types. */
+#define TYPE(name, ...) const struct config_type config_type_##name = {__VA_ARGS__}
+#define STRING(text)	.expect = (text), .kinds = KIND_STRING
+#define STRINGS(text)	.expect = (text), .kinds = KIND_LIST | KIND_STRING
+#define TEXT		.print = config_print_text, .free = config_free_text
+#define WORDS		.print = config_print_words, .free = config_free_words
+
 extern const struct config_type config_type_name, config_type_comment, config_type_socket,
 	config_type_links, config_type_cuts, config_type_takeover, config_type_kernel_support,
 	config_type_failover, config_type_failback, config_type_failovers, config_type_wait_end,
@@ -120,8 +127,6 @@ bool config_check_circle(const struct config *config, enum config_section sectio
 void config_sort_resources(struct config *config, struct config_report *report);
 /* Of the resources, which have their order by now. */
 void config_find_databases(struct config *config, struct config_report *report);
-/* Without `detection_time` in the file. */
-uint64_t config_usual_detection_us(const struct config *config);
 /* Pure: fills what the file left unset from timing.detection_us. */
 void config_derive_timing(struct timing_config *timing);
 /* Fills hash, safety_hash and objects_hash. 0 or -ENOMEM. */
@@ -150,7 +155,6 @@ void config_check_mounts(const struct config *config, struct config_report *repo
 void config_check_fencing(const struct config *config, struct config_report *report);
 void config_check_watchdog(const struct config *config, struct config_report *report);
 void config_check_sites(const struct config *config, struct config_report *report);
-void config_site_to_core(const struct config *config, struct core_config *ret);
 /* Volumes, and the resources that use them; needs groups. */
 void config_check_volumes(const struct config *config, struct config_report *report);
 /* Calls `check` for each value of each object. */
@@ -179,6 +183,8 @@ bool config_tie_possible(const struct config *config);
 /* The least lease_margin with this watchdog (rule W3); 0: it does not count. */
 uint64_t config_watchdog_margin_us(const struct config *config,
 				   const struct watchdog_config *watchdog);
+/* What a site leaves for its nodes to stop, beyond its lease. */
+uint64_t config_site_margin_us(const struct config *config);
 /* Which kinds of resources a group has, of those that only the agent ends. */
 struct config_unenforced {
 	bool addresses, programs;

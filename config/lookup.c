@@ -127,11 +127,6 @@ static void print_monitor_type(struct config_slot *slot)
 	config_put_text(slot, config_monitor_type_to_string(*(enum monitor_type *)slot->field));
 }
 
-const struct config_type config_type_resource = {.expect = "a word in quotes",
-						 .kinds = KIND_STRING,
-						 .parse = parse_resource_type,
-						 .print = print_resource_type};
-const struct config_type config_type_monitor = {.expect = "a word in quotes",
-						.kinds = KIND_STRING,
-						.parse = parse_monitor_type,
-						.print = print_monitor_type};
+TYPE(resource, STRING("a word in quotes"), .parse = parse_resource_type,
+     .print = print_resource_type);
+TYPE(monitor, STRING("a word in quotes"), .parse = parse_monitor_type, .print = print_monitor_type);

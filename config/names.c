@@ -2,6 +2,7 @@
 /* Values that name other objects of the file: all names are known when they are read. */
 #include "config/internal.h"
 
+#include <errno.h>
 #include <string.h>
 
 /* ---- lists of names: indexes with their number beside them, or a set of bits ---- */
@@ -200,27 +201,84 @@ static void print_watched(struct config_slot *slot)
 	config_put_text(slot, resource_name(slot->config, monitor->resource));
 }
 
+/* ---- what a level of fencing uses: "device" or "device:plug" ---- */
+
+#define PLUG_LEN_MAX 100
+
+static int find_device(const struct config *config, const char *text, struct config_why *why)
+{
+	size_t n = strcspn(text, ":");
+
+	for (uint8_t i = 0; i < config->fencing.n_devices; i++)
+		if (strlen(config->fencing.devices[i].name) == n &&
+		    strncmp(config->fencing.devices[i].name, text, n) == 0)
+			return i;
+	return config_why_set(why, "there is no device \"%.*s\" in fencing.devices",
+			      (int)(n < 40 ? n : 40), text);
+}
+
+static int parse_use(const struct config_slot *slot, const char *text, struct config_why *why)
+{
+	struct fence_level_config *level = slot->object;
+	struct fence_use_config *use = &level->devices[level->n_devices];
+	int device = find_device(slot->config, text, why);
+	const char *plug = strchr(text, ':');
+
+	if (device < 0)
+		return device;
+	plug = plug ? plug + 1 : NULL;
+	if (plug && (!*plug || strlen(plug) > PLUG_LEN_MAX))
+		return config_why_set(why, "the plug after ':' must have 1 to %d bytes",
+				      PLUG_LEN_MAX);
+	for (uint8_t i = 0; i < level->n_devices; i++)
+		if (level->devices[i].device == device &&
+		    strcmp(level->devices[i].plug ? level->devices[i].plug : "",
+			   plug ? plug : "") == 0)
+			return config_why_set(why, "\"%.60s\" is listed twice", text);
+	use->device = (uint8_t)device;
+	use->plug = plug ? strdup(plug) : NULL;
+	if (plug && !use->plug)
+		return -ENOMEM;
+	level->n_devices++;
+	return 0;
+}
+
+static void print_uses(struct config_slot *slot)
+{
+	const struct fence_level_config *level = slot->object;
+
+	for (uint8_t i = 0; i < level->n_devices; i++) {
+		const struct fence_use_config *use = &level->devices[i];
+		char text[NAME_SIZE + PLUG_LEN_MAX + 2];
+
+		(void)snprintf(text, sizeof text, "%s%s%s",
+			       slot->config->fencing.devices[use->device].name,
+			       use->plug ? ":" : "", use->plug ? use->plug : "");
+		config_put_element(slot, text);
+	}
+}
+
+static void free_uses(void *field)
+{
+	struct fence_use_config *uses = field;
+
+	for (uint8_t i = 0; i < FENCE_LEVEL_DEVICES_MAX; i++)
+		free(uses[i].plug);
+}
+
 /* ---- types ---- */
 
-#define ONE(what)                                                                          \
-	{                                                                                  \
-		.expect = "a name in quotes", .kinds = KIND_STRING, .parse = parse_##what, \
-		.print = print_##what                                                      \
-	}
-#define LIST(s, w, example)                                                                \
-	{                                                                                  \
-		.expect = "a list of names of " example, .kinds = KIND_LIST | KIND_STRING, \
-		.section = CONFIG_##s, .width = (w), .parse = parse_reference,             \
-		.print = print_references                                                  \
-	}
+#define NAMES(of, w, example)                   \
+	STRINGS("a list of names of " example), \
+		.section = (of), .width = (w), .parse = parse_reference, .print = print_references
 
-const struct config_type config_type_members = LIST(NODE, 1, "nodes, such as [ \"n1\", \"n2\" ]");
-const struct config_type config_type_groups = LIST(GROUP, 2, "groups, such as [ \"web\" ]");
-const struct config_type config_type_depends = LIST(RESOURCE, 2, "resources, such as [ \"ip\" ]");
-const struct config_type config_type_node_mask =
-	LIST(NODE, sizeof(node_mask), "nodes, such as [ \"n1\", \"n2\" ]");
-const struct config_type config_type_group_bits =
-	LIST(GROUP, 0, "groups, such as [ \"g1\", \"g2\" ]");
-const struct config_type config_type_target = ONE(target);
-const struct config_type config_type_recovery = ONE(recovery);
-const struct config_type config_type_watched = ONE(watched);
+TYPE(members, NAMES(CONFIG_NODE, 1, "nodes, such as [ \"n1\", \"n2\" ]"));
+TYPE(groups, NAMES(CONFIG_GROUP, 2, "groups, such as [ \"web\" ]"));
+TYPE(depends, NAMES(CONFIG_RESOURCE, 2, "resources, such as [ \"ip\" ]"));
+TYPE(node_mask, NAMES(CONFIG_NODE, sizeof(node_mask), "nodes, such as [ \"n1\", \"n2\" ]"));
+TYPE(group_bits, NAMES(CONFIG_GROUP, 0, "groups, such as [ \"g1\", \"g2\" ]"));
+TYPE(target, STRING("a name in quotes"), .parse = parse_target, .print = print_target);
+TYPE(recovery, STRING("a name in quotes"), .parse = parse_recovery, .print = print_recovery);
+TYPE(watched, STRING("a name in quotes"), .parse = parse_watched, .print = print_watched);
+TYPE(uses, STRINGS("a list of names of devices, such as [ \"bmc1\" ] or [ \"pdu:3\", \"pdu:4\" ]"),
+     .parse = parse_use, .print = print_uses, .free = free_uses);

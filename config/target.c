@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What is started and watched on a node: interfaces, units, processes, programs. */
+/* What is started and watched on a node: interfaces, units, processes, programs, fence agents. */
 #include "config/internal.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
 
-#define UNIT_LEN_MAX 255
-#define COMM_LEN_MAX 15 /* what the kernel keeps of the name of a process */
-#define DIGITS	     "0123456789"
-#define LETTERS	     "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define UNIT_LEN_MAX  255
+#define COMM_LEN_MAX  15 /* what the kernel keeps of the name of a process */
+#define AGENT_LEN_MAX 255
+#define DIGITS	      "0123456789"
+#define LETTERS	      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 
 /* ---- interfaces ---- */
 
@@ -115,6 +116,19 @@ static int parse_process(const struct config_slot *slot, const char *text, struc
 	return config_set_text(slot, text);
 }
 
+static int parse_agent(const struct config_slot *slot, const char *text, struct config_why *why)
+{
+	size_t n = strlen(text);
+	bool name = strspn(text, LETTERS DIGITS "._-") == n && text[0] != '.' && text[0] != '-';
+
+	if (n == 0 || n > AGENT_LEN_MAX || (text[0] != '/' && !name))
+		return config_why_set(
+			why,
+			"must be the name of a fence agent, such as \"fence_ipmilan\", or the full "
+			"path of one");
+	return config_set_text(slot, text);
+}
+
 static int parse_word(const struct config_slot *slot, const char *text, struct config_why *why)
 {
 	if (!*(char ***)slot->field && text[0] != '/')
@@ -133,19 +147,15 @@ static void print_command(struct config_slot *slot)
 
 /* ---- types ---- */
 
-#define TYPE(name, ...) const struct config_type config_type_##name = {__VA_ARGS__}
-#define STRING(text)	.expect = (text), .kinds = KIND_STRING
-#define TEXT		.print = config_print_text, .free = config_free_text
-
 TYPE(interface, STRING("a name in quotes"), .parse = parse_interface, TEXT);
 TYPE(interface_name, STRING("a name in quotes"), .parse = parse_interface,
      .print = print_interface_name);
-TYPE(interfaces, .expect = "a list of names of interfaces, such as [ \"eth1\", \"eth2\" ]",
-     .kinds = KIND_LIST | KIND_STRING, .parse = parse_interface, .print = config_print_words,
-     .free = config_free_words);
+TYPE(interfaces, STRINGS("a list of names of interfaces, such as [ \"eth1\", \"eth2\" ]"),
+     .parse = parse_interface, WORDS);
 TYPE(unit, STRING("the name of a unit in quotes"), .parse = parse_unit, TEXT);
 TYPE(unit_watched, STRING("the name of a unit in quotes"), .parse = parse_unit, TEXT);
 TYPE(process, STRING("a name in quotes"), .parse = parse_process, TEXT);
+TYPE(fence_agent, STRING("the name of a fence agent in quotes"), .parse = parse_agent, TEXT);
 TYPE(command,
      .expect = "a list of words, the program first, such as [ \"/usr/bin/app\", \"--daemon\" ]",
      .kinds = KIND_LIST, .any_text = true, .parse = parse_word, .print = print_command,

@@ -470,9 +470,6 @@ static void print_final(struct config_slot *slot)
 
 /* ---- types ---- */
 
-#define TYPE(name, ...) const struct config_type config_type_##name = {__VA_ARGS__}
-#define STRING(text)	.expect = (text), .kinds = KIND_STRING
-#define TEXT		.print = config_print_text, .free = config_free_text
 #define NUMBER(w)                                                                \
 	.expect = "a number without quotes", .kinds = KIND_NUMBER, .width = (w), \
 	.parse = parse_number, .print = print_number

@@ -141,20 +141,13 @@ static void print_volume(struct config_slot *slot)
 
 /* ---- types ---- */
 
-#define STRING(text) .expect = (text), .kinds = KIND_STRING
-#define TEXT	     .print = config_print_text, .free = config_free_text
-
-const struct config_type config_type_size = {STRING("a size in quotes, such as \"100GiB\""),
-					     .parse = parse_size_value, .print = print_size};
-const struct config_type config_type_instant = {STRING("a time in quotes"), .parse = parse_instant,
-						.print = print_instant};
-const struct config_type config_type_lvm_name = {STRING("a name in quotes"),
-						 .parse = parse_lvm_name, TEXT};
-const struct config_type config_type_text = {STRING("a text in quotes"), .parse = parse_text, TEXT};
-const struct config_type config_type_notes = {STRING("a text in quotes"), .any_text = true,
-					      .parse = parse_text, TEXT};
-const struct config_type config_type_sealed = {STRING("a text in quotes"), .hidden = true,
-					       .parse = parse_text, .print = print_sealed,
-					       .free = config_free_text};
-const struct config_type config_type_volume = {STRING("the name of a volume in quotes"),
-					       .parse = parse_volume, .print = print_volume};
+TYPE(size, STRING("a size in quotes, such as \"100GiB\""), .parse = parse_size_value,
+     .print = print_size);
+TYPE(instant, STRING("a time in quotes"), .parse = parse_instant, .print = print_instant);
+TYPE(lvm_name, STRING("a name in quotes"), .parse = parse_lvm_name, TEXT);
+TYPE(text, STRING("a text in quotes"), .parse = parse_text, TEXT);
+TYPE(notes, STRING("a text in quotes"), .any_text = true, .parse = parse_text, TEXT);
+TYPE(sealed, STRING("a text in quotes"), .hidden = true, .parse = parse_text, .print = print_sealed,
+     .free = config_free_text);
+TYPE(volume, STRING("the name of a volume in quotes"), .parse = parse_volume,
+     .print = print_volume);
