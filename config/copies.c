@@ -10,8 +10,7 @@
 const struct volume_config *config_volume_of(const struct config *config, uint16_t resource)
 {
 	const struct resource_config *r = &config->resources[resource];
-	const struct config_key *key = config_key_find(CONFIG_RESOURCE, r, "device");
-	const char *device = key ? *(char **)config_field(key, (void *)(uintptr_t)r) : NULL;
+	const char *device = config_text_of(r, "device");
 	size_t n = strlen(VOLUME_DEVICES);
 	int i = r->volume;
 
