@@ -3,7 +3,7 @@
 #include "include/config_key.h"
 #include "tests/unit/config_text.h"
 
-#define TEXT                                                                                   \
+#define WHOLE                                                                                  \
 	"cluster = { name = \"c\"; };\n"                                                       \
 	"nodes = ( { name = \"n1\"; links = \"10.0.0.1\"; }, { name = \"n2\"; links = "        \
 	"\"10.0.0.2\"; },\n  { name = \"n3\"; links = \"10.0.0.3\"; } );\n"                    \
@@ -84,7 +84,7 @@ TEST(put)
 
 TEST(objects)
 {
-	struct config *config = load(TEXT);
+	struct config *config = load(WHOLE);
 
 	assert_string_equal(config_section_to_string(CONFIG_GROUP), "group");
 	assert_ptr_equal(config_object(config, CONFIG_NODE, 1), &config->nodes[1]);
@@ -100,7 +100,7 @@ TEST(objects)
 
 TEST(one_object)
 {
-	struct config *config = load(TEXT);
+	struct config *config = load(WHOLE);
 	struct config_printer printer = {.config = config};
 	char *text = config_print_by(&printer, CONFIG_GROUP, &config->groups[1]);
 
@@ -154,7 +154,7 @@ TEST(texts)
 /* With name and line of what it is about. */
 TEST(about)
 {
-	struct config *config = load(TEXT);
+	struct config *config = load(WHOLE);
 
 	memset(&report, 0, sizeof report);
 	config_error(&report, CONFIG_NODE, &config->nodes[2], "%d legs", 3);
