@@ -185,6 +185,8 @@ void proc_watch_serve(struct proc_watch *watch);
 void proc_watch_kill(struct proc_watch *watch);
 /* Serves the program until it has ended. */
 void proc_watch_wait(struct proc_watch *watch);
+/* Starts a program, and waits for its end. */
+struct proc_end proc_complete(const struct proc_program *program, struct proc_output *output);
 /* Runs a program of the system, which is found by PATH, and waits for it. Of `program` only `argv`,
  * `input`, `limit_us`, `here` and with it `name` count. Its exit status; -ENOENT: it is not
  * installed; -ETIME: it was ended, since it took too long; -EIO: something else has ended it.

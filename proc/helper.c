@@ -3,7 +3,6 @@
 
 #include "proc/cgroup.h"
 #include "proc/program.h"
-#include "proc/words.h"
 #include "util/file.h"
 
 #include <errno.h>
@@ -13,14 +12,18 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/mman.h>
 #include <sys/pidfd.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <syslog.h>
 #include <systemd/sd-journal.h>
 
-#define MEMBERS_MAX 8
+#define MEMBERS_MAX   8
+#define WORDS_MAX     (256 * 1024) /* of standard error; more is lost */
+#define WORDS_LOOK_MS 50	   /* whether it is so much */
 
 /* A process that was in a cgroup when it began to be watched. */
 struct member {
@@ -51,7 +54,7 @@ struct helper {
 	int emptied; /* epoll: something has happened to a cgroup that is waited for */
 	int (*work)(int argc, char **argv); /* of a resident program; NULL: jobs are programs */
 	struct process *processes;
-	uint8_t order[PROC_ORDER_MAX];
+	char order[PROC_ORDER_MAX];
 };
 
 static void report(const struct helper *h, const struct proc_report *report)
@@ -64,82 +67,97 @@ static void report(const struct helper *h, const struct proc_report *report)
 	/* Any other failure: the agent has gone, and the end of the socket says so too. */
 }
 
-static void report_unstarted(const struct helper *h, uint32_t job, int error)
-{
-	struct proc_report r = {.job = job};
-
-	(void)snprintf(r.end.text, sizeof r.end.text, "cannot create a process: %s",
-		       strerror(error));
-	report(h, &r);
-}
-
 static void report_end(const struct helper *h, const struct process *p, bool more)
 {
-	const struct proc_report r = {.job = p->job, .more = more, .end = p->end};
+	report(h, &(struct proc_report){.job = p->job, .more = more, .end = p->end});
+}
 
-	report(h, &r);
+/* ---- what a program says on standard error, where the reason of a failure is looked for ---- */
+
+/*
+ * It goes to a file in memory: whoever writes there never waits for a reader, nor gets a signal
+ * when there is none any more, as a daemon that the program leaves would by a pipe. It cannot have
+ * its size from the start: gawk makes all who share it append. No memory: it goes to the journal.
+ */
+static void listen_to(struct process *p, const struct proc_program *program)
+{
+	_cleanup_close_ int fd = memfd_create("standard-error", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+
+	p->says = program->says;
+	p->name = strdup(program->name);
+	p->mark = strdup(program->mark);
+	if (p->name && p->mark && fd >= 0 && fcntl(fd, F_SETFL, O_APPEND) >= 0)
+		p->words = TAKE_FD(fd);
+}
+
+/* Once the file is full, or at the `last` call, it takes no more. */
+static void words_limit(int fd, bool last)
+{
+	struct stat st;
+	bool full = fstat(fd, &st) < 0 || st.st_size > WORDS_MAX;
+
+	if (full || last)
+		(void)fcntl(fd, F_ADD_SEALS, F_SEAL_GROW);
+	if (full && ftruncate(fd, WORDS_MAX) < 0)
+		return; /* it is freed with its last writer */
+}
+
+/* Connects to the journal, which may be slow. Without one: where the agent's own messages go. */
+static int open_journal(const char *name)
+{
+	char identifier[64];
+	int fd;
+
+	(void)snprintf(identifier, sizeof identifier, "holdfast-%s", name);
+	fd = sd_journal_stream_fd(identifier, LOG_INFO, 1);
+	return fd < 0 ? STDERR_FILENO : fd;
+}
+
+/* A grandchild writes to the journal: nobody has to wait for that one. */
+static void hand_on(const char *name, const char *text, size_t n)
+{
+	pid_t pid = fork();
+
+	if (pid > 0)
+		(void)waitpid(pid, NULL, 0);
+	if (pid != 0)
+		return;
+	if (fork() == 0 && file_write_all(open_journal(name), text, n) < 0)
+		_exit(1);
+	_exit(0);
+}
+
+/* The program has ended. */
+static void take_words(struct process *p)
+{
+	_cleanup_free_ char *text = malloc(WORDS_MAX);
+	char reason[PROC_TEXT_SIZE];
+	ssize_t n;
+
+	words_limit(p->words, true);
+	n = text ? pread(p->words, text, WORDS_MAX, 0) : 0;
+	if (n <= 0)
+		return;
+	proc_find_reason(text, (size_t)n, p->mark, reason);
+	hand_on(p->name, text, (size_t)n);
+	p->end.told = reason[0] && p->end.how == PROC_EXITED && (p->end.code != 0 || p->says);
+	if (p->end.told)
+		memcpy(p->end.text, reason, sizeof reason);
 }
 
 /* ---- orders ---- */
-
-/* The next string of an order; NULL: it has no end. */
-static char *take_string(char **at, const char *end)
-{
-	char *s = *at, *nul = memchr(s, '\0', (size_t)(end - s));
-
-	if (!nul)
-		return NULL;
-	*at = nul + 1;
-	return s;
-}
-
-struct strings {
-	char *items[PROC_STRINGS_MAX + 1];
-};
-
-static bool take_strings(char **at, const char *end, size_t n, struct strings *ret)
-{
-	if (n > PROC_STRINGS_MAX)
-		return false;
-	for (size_t i = 0; i < n; i++) {
-		ret->items[i] = take_string(at, end);
-		if (!ret->items[i])
-			return false;
-	}
-	ret->items[n] = NULL;
-	return true;
-}
 
 /* What it prints goes to the journal, or where the agent's own messages go. */
 static _Noreturn void become(const struct proc_program *program, pid_t parent, int words,
 			     int failure_fd)
 {
-	char identifier[64];
-	int journal;
+	int journal = program->here ? STDERR_FILENO : open_journal(program->name);
 
-	(void)snprintf(identifier, sizeof identifier, "holdfast-%s", program->name);
-	/* Connects to the journal, which may be slow: that is why it is done here. */
-	journal = program->here ? -1 : sd_journal_stream_fd(identifier, LOG_INFO, 1);
-	if (journal < 0)
-		journal = STDERR_FILENO;
 	program_become(program, parent,
 		       (int[3]){program->input > 0 ? program->input : -1,
 				program->output > 0 ? program->output : journal,
 				words >= 0 ? words : journal},
 		       failure_fd);
-}
-
-static struct process *process_new(const struct helper *h, uint32_t job, const char *cgroup)
-{
-	struct process *p = calloc(1, sizeof *p);
-
-	if (!p)
-		return NULL;
-	p->job = job;
-	p->failure_fd = p->events = p->words = -1;
-	if (h->cgroups >= 0)
-		(void)snprintf(p->cgroup, sizeof p->cgroup, "%s", cgroup);
-	return p;
 }
 
 static void process_free(const struct helper *h, struct process *p)
@@ -158,52 +176,26 @@ static void process_free(const struct helper *h, struct process *p)
 	free(p);
 }
 
-static void process_add(struct helper *h, struct process *p)
-{
-	p->next = h->processes;
-	h->processes = p;
-}
-
-/* Keeps the program's standard error, to find a reason in it. No memory: it goes to the journal. */
-static void listen_to(struct process *p, const struct proc_program *program)
-{
-	if (!program->mark)
-		return;
-	p->says = program->says;
-	p->name = strdup(program->name);
-	p->mark = strdup(program->mark);
-	p->words = p->name && p->mark ? words_open() : -1;
-}
-
-static int start(struct helper *h, uint32_t job, const struct proc_program *program)
+static int start(struct helper *h, struct process *p, const struct proc_program *program)
 {
 	_cleanup_close_ int write_fd = -1;
 	pid_t parent = getpid();
-	struct process *p = process_new(h, job, program->cgroup);
-	int fds[2], r = 0;
+	int fds[2];
 
-	if (!p)
-		return -ENOMEM;
-	if (pipe2(fds, O_CLOEXEC | O_NONBLOCK) < 0) {
-		r = -errno;
-		process_free(h, p);
-		return r;
-	}
+	if (pipe2(fds, O_CLOEXEC | O_NONBLOCK) < 0)
+		return -errno;
 	p->failure_fd = fds[0];
 	write_fd = fds[1];
-	listen_to(p, program);
-	r = p->pid = p->cgroup[0] ? cgroup_fork(h->cgroups, p->cgroup) : fork();
-	if (r < 0) {
-		r = p->cgroup[0] ? r : -errno;
-		process_free(h, p);
-		return r;
-	}
-	if (p->pid == 0)
-		become(program, parent, p->words, write_fd);
 	p->ends_with_agent = program->ends_with_us;
 	p->whole = program->whole;
-	process_add(h, p);
-	return 0;
+	if (program->mark)
+		listen_to(p, program);
+	p->pid = p->cgroup[0] ? cgroup_fork(h->cgroups, p->cgroup) : fork();
+	if (p->pid < 0)
+		return p->cgroup[0] ? p->pid : -errno;
+	if (p->pid == 0)
+		become(program, parent, p->words, write_fd);
+	return 1;
 }
 
 /* The job of a process ends when its cgroup is empty. False: it is. */
@@ -242,62 +234,82 @@ static bool has_moved(const struct process *p)
 	return false;
 }
 
-static int watch(struct helper *h, uint32_t job, const char *cgroup)
+/* 0: the cgroup is empty, and the job has ended. */
+static int watch(struct helper *h, struct process *p)
 {
-	struct process *p = process_new(h, job, cgroup);
+	p->end.how = PROC_EXITED;
+	if (!wait_for_rest(h, p)) {
+		report_end(h, p, false);
+		return 0;
+	}
+	note_members(h, p);
+	return 1;
+}
+
+static int begin(struct helper *h, uint32_t job, const struct proc_program *program)
+{
+	struct process *p = malloc(sizeof *p);
+	int r;
 
 	if (!p)
 		return -ENOMEM;
-	p->end.how = PROC_EXITED;
-	if (wait_for_rest(h, p)) {
-		note_members(h, p);
-		process_add(h, p);
-	} else {
-		report_end(h, p, false);
+	*p = (struct process){
+		.next = h->processes, .job = job, .failure_fd = -1, .events = -1, .words = -1};
+	if (h->cgroups >= 0)
+		(void)snprintf(p->cgroup, sizeof p->cgroup, "%s", program->cgroup);
+	r = program->argv[0] ? start(h, p, program) : watch(h, p);
+	if (r > 0)
+		h->processes = p;
+	else
 		process_free(h, p);
+	return r;
+}
+
+/* False: the list is too long, or one of its strings has no end. */
+static bool take_strings(char **at, const char *end, size_t n,
+			 char *ret[static PROC_STRINGS_MAX + 1])
+{
+	if (n > PROC_STRINGS_MAX)
+		return false;
+	for (size_t i = 0; i < n; i++) {
+		char *nul = memchr(*at, '\0', (size_t)(end - *at));
+
+		if (!nul)
+			return false;
+		ret[i] = *at;
+		*at = nul + 1;
 	}
-	return 0;
+	ret[n] = NULL;
+	return true;
 }
 
-static int run_or_watch(struct helper *h, const struct proc_order *order,
-			const struct proc_program *program)
+static int order_run(struct helper *h, const struct proc_order *order, char *at, const char *end,
+		     const struct file_parcel *passed)
 {
-	return order->n_argv > 0 ? start(h, order->job, program)
-				 : watch(h, order->job, program->cgroup);
-}
-
-static void order_run(struct helper *h, const struct proc_order *order, char *at, const char *end,
-		      const struct file_parcel *passed)
-{
-	static struct strings argv, env, secrets;
-	struct proc_program program = {.name = take_string(&at, end),
-				       .argv = argv.items,
-				       .env = env.items,
-				       .secrets = secrets.items,
+	static char *lists[ORDER_LISTS][PROC_STRINGS_MAX + 1];
+	char *const *words = lists[ORDER_WORDS];
+	struct proc_program program = {.argv = lists[ORDER_ARGV],
+				       .env = lists[ORDER_ENV],
+				       .secrets = lists[ORDER_SECRETS],
 				       .here = h->work,
 				       .whole = order->whole,
 				       .says = order->says,
 				       .ends_with_us = order->ends_with_agent};
-	const char *user, *mark;
 	unsigned int n = 0;
-	int r = -EBADMSG;
 
-	program.cgroup = program.name ? take_string(&at, end) : NULL;
-	user = program.cgroup ? take_string(&at, end) : NULL;
-	mark = user ? take_string(&at, end) : NULL;
+	for (int i = 0; i < ORDER_LISTS; i++)
+		if (order->n[ORDER_WORDS] != WORDS ||
+		    !take_strings(&at, end, order->n[i], lists[i]))
+			return -EBADMSG;
+	program.name = words[WORD_NAME];
+	program.cgroup = words[WORD_CGROUP];
+	program.user = *words[WORD_USER] ? words[WORD_USER] : NULL;
+	program.mark = *words[WORD_MARK] ? words[WORD_MARK] : NULL;
 	if (order->has_input && n < passed->n)
 		program.input = passed->fd[n++];
 	if (order->has_output && n < passed->n)
 		program.output = passed->fd[n++];
-	if (mark && take_strings(&at, end, order->n_argv, &argv) &&
-	    take_strings(&at, end, order->n_env, &env) &&
-	    take_strings(&at, end, order->n_secrets, &secrets)) {
-		program.user = *user ? user : NULL;
-		program.mark = *mark ? mark : NULL;
-		r = run_or_watch(h, order, &program);
-	}
-	if (r < 0)
-		report_unstarted(h, order->job, -r);
+	return begin(h, order->job, &program);
 }
 
 static void order_signal(struct helper *h, const struct proc_order *order)
@@ -321,6 +333,7 @@ static bool take_order(struct helper *h)
 	struct file_parcel passed;
 	ssize_t n = file_receive(h->socket, h->order, sizeof h->order, MSG_TRUNC, &passed);
 	struct proc_order order;
+	int r = 0;
 
 	if (n < 0)
 		return errno == EINTR || errno == EAGAIN;
@@ -330,30 +343,24 @@ static bool take_order(struct helper *h)
 		return true;
 	memcpy(&order, h->order, sizeof order);
 	if ((size_t)n > sizeof h->order)
-		report_unstarted(h, order.job, EMSGSIZE);
+		r = -EMSGSIZE;
 	else if (order.signal)
 		order_signal(h, &order);
 	else
-		order_run(h, &order, (char *)h->order + sizeof order, (char *)h->order + n,
-			  &passed);
+		r = order_run(h, &order, h->order + sizeof order, h->order + n, &passed);
+	if (r < 0) {
+		struct proc_report unstarted = {.job = order.job};
+
+		(void)snprintf(unstarted.end.text, sizeof unstarted.end.text,
+			       "cannot create a process: %s", strerror(-r));
+		report(h, &unstarted);
+	}
 	for (unsigned int i = 0; i < passed.n; i++)
 		(void)close(passed.fd[i]); /* the program has its own */
 	return true;
 }
 
 /* ---- ends ---- */
-
-static void take_words(struct process *p)
-{
-	char reason[PROC_TEXT_SIZE];
-
-	if (p->words < 0)
-		return;
-	words_take(p->words, p->mark, p->name, reason);
-	p->end.told = reason[0] && p->end.how == PROC_EXITED && (p->end.code != 0 || p->says);
-	if (p->end.told)
-		memcpy(p->end.text, reason, sizeof reason);
-}
 
 /* True: what is left in its cgroup is waited for. */
 static bool program_ended(struct helper *h, struct process *p, const siginfo_t *si)
@@ -367,7 +374,8 @@ static bool program_ended(struct helper *h, struct process *p, const siginfo_t *
 	(void)waitid(P_PID, (id_t)p->pid, &reaped, WEXITED | WNOHANG);
 	p->pid = 0;
 	program_judge(si, p->failure_fd, &p->end);
-	take_words(p);
+	if (p->words >= 0)
+		take_words(p);
 	if (p->cgroup[0])
 		p->end.left = cgroup_signal(h->cgroups, p->cgroup, 0) > 0;
 	if (p->ended_by_us || (p->whole && proc_is_good(&p->end)))

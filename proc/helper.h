@@ -15,16 +15,17 @@
 #define PROC_STRINGS_MAX 512	     /* arguments and variables */
 
 /*
- * One SOCK_SEQPACKET message: a signal for what a job runs, or a program, whose strings follow,
- * each with its NUL: name, cgroup, user, mark ("" for none), n_argv arguments, n_env variables,
- * n_secrets files. Without arguments it is no program: the job ends when its cgroup is empty.
- * Descriptors may come along: standard input and output, in this order, as far as the flags name
- * them.
+ * One SOCK_SEQPACKET message: a signal for what a job runs, or a program, whose lists of strings
+ * follow, each string with its NUL. Without arguments it is no program: the job ends when its
+ * cgroup is empty. Descriptors may come along: standard input and output, in this order, as far as
+ * the flags name them.
  */
+enum { ORDER_WORDS, ORDER_ARGV, ORDER_ENV, ORDER_SECRETS, ORDER_LISTS };
+enum { WORD_NAME, WORD_CGROUP, WORD_USER, WORD_MARK, WORDS }; /* "" for none */
 struct proc_order {
 	uint32_t job;
 	int32_t signal; /* 0: it is a program */
-	uint16_t n_argv, n_env, n_secrets;
+	uint16_t n[ORDER_LISTS];
 	bool has_input, has_output;
 	bool ends_with_agent, whole, says;
 };

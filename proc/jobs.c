@@ -9,6 +9,7 @@
 #include "util/file.h"
 #include "util/log.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -38,9 +39,8 @@ struct job {
 	ha_time due; /* of the next phase */
 	bool whole;
 	bool outlives_us;
-	bool watches; /* no program: a cgroup, that is never ended from here */
-	bool cut;     /* its program was ended by us */
-	bool ended;   /* its program has, as `end` says; the rest of the cgroup has not */
+	bool cut;   /* its program was ended by us */
+	bool ended; /* its program has, as `end` says; the rest of the cgroup has not */
 	struct proc_end end;
 	proc_done_fn *done;
 	void *userdata;
@@ -63,42 +63,28 @@ struct proc_jobs {
 
 /* ---- orders ---- */
 
-/* The first `n` bytes of jobs->order. */
-static int send_order(struct proc_jobs *jobs, size_t n, struct file_parcel parcel)
-{
-	return jobs->socket < 0 ? -EPIPE : file_send(jobs->socket, jobs->order, n, parcel);
-}
-
 static void send_signal(struct proc_jobs *jobs, const struct job *job, int number)
 {
 	const struct proc_order order = {.job = job->number, .signal = number};
-	int r;
+	int r = jobs->socket < 0
+			? -EPIPE
+			: file_send(jobs->socket, &order, sizeof order, (struct file_parcel){0});
 
-	memcpy(jobs->order, &order, sizeof order);
-	r = send_order(jobs, sizeof order, (struct file_parcel){0});
 	if (r < 0) /* the next phase, or the end of the helper, goes on from here */
 		log_warning("cannot signal a program: %s", strerror(-r));
 }
 
-static bool put_string(struct proc_jobs *jobs, size_t *at, const char *s)
+/* Appends a list to jobs->order. False: it is too long. */
+static bool put_strings(struct proc_jobs *jobs, size_t *at, const char *const *strings, uint16_t *n)
 {
-	size_t n = strlen(s) + 1;
+	for (; strings && strings[*n]; ++*n) {
+		size_t size = strlen(strings[*n]) + 1;
 
-	if (n > sizeof jobs->order - *at)
-		return false;
-	memcpy(jobs->order + *at, s, n);
-	*at += n;
-	return true;
-}
-
-static bool put_strings(struct proc_jobs *jobs, size_t *at, char *const *strings, uint16_t *ret_n)
-{
-	uint16_t n = 0;
-
-	for (; strings && strings[n]; n++)
-		if (n == PROC_STRINGS_MAX || !put_string(jobs, at, strings[n]))
+		if (*n == PROC_STRINGS_MAX || size > sizeof jobs->order - *at)
 			return false;
-	*ret_n = n;
+		memcpy(jobs->order + *at, strings[*n], size);
+		*at += size;
+	}
 	return true;
 }
 
@@ -110,23 +96,23 @@ static int send_program(struct proc_jobs *jobs, uint32_t job, const struct proc_
 				   .ends_with_agent = program->ends_with_us,
 				   .whole = program->whole,
 				   .says = program->says};
+	const char *words[WORDS + 1] = {[WORD_NAME] = program->name,
+					[WORD_CGROUP] = program->cgroup ? program->cgroup : "",
+					[WORD_USER] = program->user ? program->user : "",
+					[WORD_MARK] = program->mark ? program->mark : ""};
+	const void *lists[ORDER_LISTS] = {words, program->argv, program->env, program->secrets};
 	struct file_parcel parcel = {0};
 	size_t n = sizeof order;
 
-	if (!put_string(jobs, &n, program->name) ||
-	    !put_string(jobs, &n, program->cgroup ? program->cgroup : "") ||
-	    !put_string(jobs, &n, program->user ? program->user : "") ||
-	    !put_string(jobs, &n, program->mark ? program->mark : "") ||
-	    !put_strings(jobs, &n, program->argv, &order.n_argv) ||
-	    !put_strings(jobs, &n, program->env, &order.n_env) ||
-	    !put_strings(jobs, &n, program->secrets, &order.n_secrets))
-		return -E2BIG;
+	for (int i = 0; i < ORDER_LISTS; i++)
+		if (!put_strings(jobs, &n, lists[i], &order.n[i]))
+			return -E2BIG;
 	memcpy(jobs->order, &order, sizeof order);
 	if (order.has_input)
 		parcel.fd[parcel.n++] = program->input;
 	if (order.has_output)
 		parcel.fd[parcel.n++] = program->output;
-	return send_order(jobs, n, parcel);
+	return file_send(jobs->socket, jobs->order, n, parcel);
 }
 
 /* ---- time ---- */
@@ -189,12 +175,20 @@ static int on_timer(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-void proc_job_end(struct proc_jobs *jobs, uint32_t number)
+/* NULL: it has ended. */
+static struct job *find_job(const struct proc_jobs *jobs, uint32_t number)
 {
 	struct job *job = jobs->list;
 
 	while (job && job->number != number)
 		job = job->next;
+	return job;
+}
+
+void proc_job_end(struct proc_jobs *jobs, uint32_t number)
+{
+	struct job *job = find_job(jobs, number);
+
 	if (!job)
 		return;
 	if (job->phase == PHASE_RUNNING)
@@ -211,8 +205,9 @@ static void answer(struct proc_jobs *jobs, struct job *job, const struct proc_re
 	struct proc_end end = job->ended ? job->end : report->end;
 	struct job **at = &jobs->list;
 
-	while (*at != job)
+	while (*at && *at != job)
 		at = &(*at)->next;
+	assert(*at);
 	*at = job->next;
 	jobs->n--;
 	end.cut = job->cut;
@@ -226,10 +221,8 @@ static void answer(struct proc_jobs *jobs, struct job *job, const struct proc_re
 
 static void take_report(struct proc_jobs *jobs, const struct proc_report *report)
 {
-	struct job *job = jobs->list;
+	struct job *job = find_job(jobs, report->job);
 
-	while (job && job->number != report->job)
-		job = job->next;
 	if (!job)
 		return;
 	if (!report->more) {
@@ -248,8 +241,7 @@ static int start_helper(struct proc_jobs *jobs);
 static void stop_helper(struct proc_jobs *jobs)
 {
 	jobs->source = sd_event_source_disable_unref(jobs->source);
-	if (jobs->socket >= 0)
-		(void)close(jobs->socket);
+	cleanup_closep(&jobs->socket);
 	jobs->socket = -1;
 	if (jobs->helper > 0 && waitpid(jobs->helper, NULL, WNOHANG) != 0)
 		jobs->helper = 0; /* else the next start reaps it, or init after us */
@@ -363,7 +355,7 @@ struct proc_jobs *proc_jobs_free(struct proc_jobs *jobs)
 		return NULL;
 	for (struct job *job = jobs->list, *next; job; job = next) {
 		next = job->next;
-		if (!job->watches && !job->outlives_us)
+		if (!job->outlives_us)
 			send_signal(jobs, job, SIGKILL);
 		free(job);
 	}
@@ -385,55 +377,39 @@ int proc_jobs_cgroups(const struct proc_jobs *jobs)
 	return jobs->cgroups < 0 ? jobs->cgroups : 0;
 }
 
-static int add_job(struct proc_jobs *jobs, const struct proc_program *program,
-		   const struct job *begun)
-{
-	struct job *job;
-	int r;
-
-	if (jobs->n >= JOBS_MAX)
-		return -EAGAIN;
-	if (jobs->socket < 0) {
-		r = start_helper(jobs); /* it was not started again when it died */
-		if (r < 0)
-			return r;
-	}
-	job = malloc(sizeof *job);
-	if (!job)
-		return -ENOMEM;
-	*job = *begun;
-	job->next = jobs->list;
-	job->number = jobs->last % INT32_MAX + 1;
-	job->started = clock_boot();
-	job->due = program->limit_us ? ha_time_add(job->started, program->limit_us) : HA_TIME_NEVER;
-	r = send_program(jobs, job->number, program);
-	if (r < 0) {
-		free(job);
-		return r;
-	}
-	jobs->last = job->number;
-	jobs->list = job;
-	jobs->n++;
-	set_timer(jobs);
-	return (int)job->number;
-}
-
 int proc_job_run(struct proc_jobs *jobs, const struct proc_program *program, proc_done_fn *done,
 		 void *userdata)
 {
-	return add_job(jobs, program,
-		       &(struct job){.whole = program->whole,
-				     .outlives_us = program->outlives_us,
-				     .done = done,
-				     .userdata = userdata});
+	_cleanup_free_ struct job *job = malloc(sizeof *job);
+	ha_time now = clock_boot();
+	int r = jobs->n >= JOBS_MAX ? -EAGAIN : job ? 0 : -ENOMEM;
+
+	if (r >= 0 && jobs->socket < 0)
+		r = start_helper(jobs); /* it was not started again when it died */
+	if (r >= 0)
+		r = send_program(jobs, jobs->last % INT32_MAX + 1, program);
+	if (r < 0)
+		return r;
+	jobs->last = jobs->last % INT32_MAX + 1;
+	*job = (struct job){.next = jobs->list,
+			    .number = jobs->last,
+			    .started = now,
+			    .due = program->limit_us ? ha_time_add(now, program->limit_us)
+						     : HA_TIME_NEVER,
+			    .whole = program->whole,
+			    .outlives_us = program->outlives_us,
+			    .done = done,
+			    .userdata = userdata};
+	jobs->list = TAKE_PTR(job);
+	jobs->n++;
+	set_timer(jobs);
+	return (int)jobs->last;
 }
 
+/* A job without a program; its cgroup is never ended from here. */
 int proc_job_watch(struct proc_jobs *jobs, const char *cgroup, proc_done_fn *done, void *userdata)
 {
-	const struct proc_program nothing = {.name = "", .cgroup = cgroup};
+	const struct proc_program nothing = {.name = "", .cgroup = cgroup, .outlives_us = true};
 
-	if (jobs->cgroups < 0)
-		return jobs->cgroups;
-	return add_job(jobs, &nothing,
-		       &(struct job){.watches = true, .done = done, .userdata = userdata});
+	return jobs->cgroups < 0 ? jobs->cgroups : proc_job_run(jobs, &nothing, done, userdata);
 }

@@ -2,6 +2,7 @@
 /* Who uses a disk: what /proc shows of each process. */
 #include "include/proc.h"
 
+#include "util/file.h"
 #include "util/parse.h"
 
 #include <dirent.h>
@@ -14,6 +15,7 @@
 #include <sys/sysmacros.h>
 #include <time.h>
 
+#define PATH_SIZE   32
 #define ROUND_NS    50000000L
 #define TERM_ROUNDS 100 /* in which they may end by themselves */
 #define KILL_ROUNDS 10	/* between two looks for who is left */
@@ -32,79 +34,62 @@ static bool is_on(int folder, const char *name, const struct proc_users *users)
 	return makedev(st.stx_dev_major, st.stx_dev_minor) == users->device;
 }
 
-static bool has_open_file(int process, const struct proc_users *users)
+/* A file of a process in /proc. */
+static const char *path_of(pid_t pid, const char *name, char ret[static PATH_SIZE])
 {
-	int fd = openat(process, "fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *folder = fd < 0 ? NULL : fdopendir(fd);
+	(void)snprintf(ret, PATH_SIZE, "/proc/%d/%s", (int)pid, name);
+	return ret;
+}
+
+static bool has_open_file(const char *path, const struct proc_users *users)
+{
+	DIR *folder = opendir(path);
 	const struct dirent *entry;
 	bool found = false;
 
-	if (!folder) {
-		if (fd >= 0)
-			(void)close(fd);
-		return false;
-	}
-	while (!found && (entry = readdir(folder)))
-		found = entry->d_name[0] != '.' && is_on(fd, entry->d_name, users);
-	(void)closedir(folder);
+	while (folder && !found && (entry = readdir(folder)))
+		found = entry->d_name[0] != '.' && is_on(dirfd(folder), entry->d_name, users);
+	if (folder)
+		(void)closedir(folder);
 	return found;
 }
 
-/* Whether a line of a file of this process has the device, which `number` is as it stands there. */
-static bool lists(int process, const char *name, const char *number)
+/* Whether a line of this file has the device, which `number` is as it stands there. */
+static bool lists(const char *path, const char *number)
 {
-	int fd = openat(process, name, O_RDONLY | O_CLOEXEC);
-	FILE *file = fd < 0 ? NULL : fdopen(fd, "re");
+	FILE *file = fopen(path, "re");
 	char line[PATH_MAX + 128];
 	bool found = false;
 
-	if (!file) {
-		if (fd >= 0)
-			(void)close(fd);
-		return false;
-	}
-	while (!found && fgets(line, sizeof line, file))
+	while (file && !found && fgets(line, sizeof line, file))
 		found = strstr(line, number) != NULL;
-	(void)fclose(file);
+	if (file)
+		(void)fclose(file);
 	return found;
 }
 
-/* Files that are mapped and were closed since, libraries say. */
-static bool has_mapped_file(int process, dev_t device)
+static bool uses(pid_t pid, const struct proc_users *users)
 {
-	char number[24];
+	bool mounts = users->of == PROC_USERS_OF_MOUNTS;
+	char path[PATH_SIZE], number[24];
 
-	(void)snprintf(number, sizeof number, " %02x:%02x ", major(device), minor(device));
-	return lists(process, "maps", number);
+	(void)snprintf(number, sizeof number, mounts ? " %u:%u " : " %02x:%02x ",
+		       major(users->device), minor(users->device));
+	if (mounts)
+		return lists(path_of(pid, "mountinfo", path), number);
+	return is_on(AT_FDCWD, path_of(pid, "cwd", path), users) ||
+	       is_on(AT_FDCWD, path_of(pid, "root", path), users) ||
+	       is_on(AT_FDCWD, path_of(pid, "exe", path), users) ||
+	       has_open_file(path_of(pid, "fd", path), users) ||
+	       lists(path_of(pid, "maps", path), number); /* mapped and closed: libraries, say */
 }
 
-static bool has_mounted(int process, dev_t device)
+static void add_name(pid_t pid, const char *number, char names[static PROC_USERS_SIZE])
 {
-	char number[24];
-
-	(void)snprintf(number, sizeof number, " %u:%u ", major(device), minor(device));
-	return lists(process, "mountinfo", number);
-}
-
-static bool uses(int process, const struct proc_users *users)
-{
-	if (users->of == PROC_USERS_OF_MOUNTS)
-		return has_mounted(process, users->device);
-	return is_on(process, "cwd", users) || is_on(process, "root", users) ||
-	       is_on(process, "exe", users) || has_open_file(process, users) ||
-	       has_mapped_file(process, users->device);
-}
-
-static void add_name(int process, const char *number, char names[static PROC_USERS_SIZE])
-{
-	char name[32] = "";
+	char path[PATH_SIZE], name[32] = "";
 	size_t n = strlen(names);
-	int fd = openat(process, "comm", O_RDONLY | O_CLOEXEC);
-	ssize_t got = fd < 0 ? 0 : read(fd, name, sizeof name - 1);
 
-	if (fd >= 0)
-		(void)close(fd);
-	name[got > 0 ? strcspn(name, "\n") : 0] = '\0';
+	(void)file_line(path_of(pid, "comm", path), name, sizeof name);
 	if (n + strlen(name) + strlen(number) + sizeof ", ()" < PROC_USERS_SIZE)
 		(void)snprintf(names + n, PROC_USERS_SIZE - n, "%s%s (%s)", n ? ", " : "", name,
 			       number);
@@ -119,21 +104,15 @@ static int signal_all(const struct proc_users *users, int signal, char *names)
 
 	while (all && (entry = readdir(all))) {
 		uint64_t pid;
-		int process;
 
 		/* never the first process of the system, nor this one */
-		if (parse_u64(entry->d_name, 2, INT_MAX, &pid) < 0 || (pid_t)pid == getpid())
+		if (parse_u64(entry->d_name, 2, INT_MAX, &pid) < 0 || (pid_t)pid == getpid() ||
+		    !uses((pid_t)pid, users))
 			continue;
-		process = openat(dirfd(all), entry->d_name, O_PATH | O_DIRECTORY | O_CLOEXEC);
-		if (process < 0)
-			continue; /* it has ended */
-		if (uses(process, users)) {
-			n++;
-			if (names)
-				add_name(process, entry->d_name, names);
-			(void)kill((pid_t)pid, signal); /* -ESRCH: it has ended by itself */
-		}
-		(void)close(process);
+		n++;
+		if (names)
+			add_name((pid_t)pid, entry->d_name, names);
+		(void)kill((pid_t)pid, signal); /* -ESRCH: it has ended by itself */
 	}
 	if (all)
 		(void)closedir(all);

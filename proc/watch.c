@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A program watched by the process that started it. */
+/* Programs that are watched by the process that started them, which may wait. */
 #include "include/proc.h"
 
 #include "proc/program.h"
@@ -20,6 +20,7 @@
 /* Who prints more than that in a turn has to wait: a flood slows down whoever makes it. */
 #define FLOOD_BYTES    (2 * READ_BYTES)
 #define FLOOD_PAUSE_NS (20 * 1000 * 1000)
+#define ARGUMENTS      40	    /* of proc_run() */
 #define STUCK_US       USEC_PER_SEC /* from SIGKILL until it is given up */
 
 /* ---- output ---- */
@@ -60,6 +61,23 @@ static void take_output(struct proc_watch *watch)
 			break;
 	}
 	explicit_bzero(data, sizeof data); /* it may have printed a secret */
+}
+
+void proc_find_reason(const char *text, size_t n, const char *mark, char ret[static PROC_TEXT_SIZE])
+{
+	const char *end = text + n;
+	size_t skip = strlen(mark);
+
+	ret[0] = '\0';
+	for (const char *line = text; line < end;) {
+		const char *next = memchr(line, '\n', (size_t)(end - line));
+		size_t length = (size_t)((next ? next : end) - line);
+
+		if (length > skip && strncmp(line, mark, skip) == 0)
+			(void)snprintf(ret, PROC_TEXT_SIZE, "%.*s", (int)(length - skip),
+				       line + skip);
+		line = next ? next + 1 : end;
+	}
 }
 
 /* ---- start ---- */
@@ -249,4 +267,54 @@ void proc_kill_tree(pid_t pid)
 		(void)fclose(children);
 	if (pid != getpid())
 		(void)kill(pid, SIGKILL);
+}
+
+/* ---- from start to end ---- */
+
+struct proc_end proc_complete(const struct proc_program *program, struct proc_output *output)
+{
+	struct proc_watch watch;
+
+	proc_watch_start(&watch, program, output);
+	proc_watch_wait(&watch);
+	return watch.end;
+}
+
+bool proc_find(const char *name, char ret[static PATH_MAX])
+{
+	const char *folders = getenv("PATH");
+
+	while (folders && *folders) {
+		size_t n = strcspn(folders, ":");
+
+		(void)snprintf(ret, PATH_MAX, "%.*s/%s", (int)n, folders, name);
+		if (n > 0 && access(ret, X_OK) == 0)
+			return true;
+		folders += n + (folders[n] == ':');
+	}
+	return false;
+}
+
+int proc_run(const struct proc_program *wanted, struct proc_output *output)
+{
+	char path[PATH_MAX];
+	char *argv[ARGUMENTS + 1] = {wanted->here ? wanted->argv[0] : path};
+	struct proc_program program = *wanted;
+	struct proc_end end;
+	size_t n = 1;
+
+	if (!wanted->here && !proc_find(wanted->argv[0], path))
+		return -ENOENT;
+	for (; wanted->argv[n]; n++) {
+		if (n == ARGUMENTS)
+			return -E2BIG;
+		argv[n] = wanted->argv[n];
+	}
+	program.argv = argv;
+	program.env = environ;
+	program.in_our_group = program.ends_with_us = true;
+	end = proc_complete(&program, output);
+	if (end.cut)
+		return -ETIME;
+	return end.how == PROC_EXITED ? end.code : -EIO;
 }

@@ -65,19 +65,19 @@ TEST(watch_serve)
 	char *argv[] = {(char[]){"/bin/sleep"}, (char[]){"1000"}, NULL};
 	const struct proc_program program = {.argv = argv},
 				  none = {.argv = (char *[]){(char[]){"/none"}, NULL}};
-	struct proc_watch a, b;
+	struct proc_watch a;
+	struct proc_end b;
 
 	proc_watch_start(&a, &program, NULL);
-	proc_watch_start(&b, &none, NULL);
+	b = proc_complete(&none, NULL);
 	proc_watch_serve(&a);
 	assert_true(a.pid > 0);
 	assert_int_equal(a.due.us, HA_TIME_NEVER.us);
 	proc_watch_kill(&a);
 	proc_watch_wait(&a);
-	proc_watch_wait(&b);
 	assert_true(a.end.cut);
-	assert_int_equal(b.end.how, PROC_NOT_RUN);
-	assert_string_equal(b.end.text, "cannot execute the program: No such file or directory");
+	assert_int_equal(b.how, PROC_NOT_RUN);
+	assert_string_equal(b.text, "cannot execute the program: No such file or directory");
 }
 
 /* The process between, which forks it, is gone before it becomes the program. */
