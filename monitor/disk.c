@@ -12,47 +12,35 @@
 
 #define BLOCK 4096 /* read or written; a multiple of every sector size in use */
 
-static void fail(const struct monitor *m, struct job_result *ret, const char *what, int error)
-{
-	ret->outcome = MONITOR_FAILED;
-	(void)snprintf(ret->text, sizeof ret->text, "%.40s: %s: %s", m->config->path, what,
-		       error_words(error));
-}
-
 /* One block for the whole process, which works at one check at a time. */
-static uint8_t *get_block(void)
-{
-	static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
+static uint8_t block[BLOCK] __attribute__((aligned(BLOCK)));
 
-	return block;
+static int fail(const struct monitor *m, struct job_result *ret, const char *what, int error)
+{
+	return job_failed(ret, "%.40s: %s: %s", m->config->path, what, error_words(error));
 }
 
 /* As df(1) counts: what only root may use is neither used nor free. */
-static void check_space(const struct monitor *m, struct job_result *ret)
+static int check_space(const struct monitor *m, struct job_result *ret)
 {
 	struct statvfs fs;
 	uint64_t used, all;
 	unsigned int percent;
 
-	if (statvfs(m->config->path, &fs) < 0) {
-		fail(m, ret, "cannot tell its free space", errno);
-		return;
-	}
+	if (statvfs(m->config->path, &fs) < 0)
+		return fail(m, ret, "cannot tell its free space", errno);
 	used = fs.f_blocks - fs.f_bfree;
 	all = used + fs.f_bavail;
-	if (all == 0) { /* proc and such */
-		fail(m, ret, "has no size", ENOTSUP);
-		return;
-	}
+	if (all == 0) /* proc and such */
+		return fail(m, ret, "has no size", ENOTSUP);
 	percent = (unsigned int)((used * 100 + all - 1) / all);
 	if (percent < m->config->limit_percent)
-		return;
-	ret->outcome = MONITOR_FAILED;
-	(void)snprintf(ret->text, sizeof ret->text, "%.50s: %u%% used, the limit is %u%%",
-		       m->config->path, percent, m->config->limit_percent);
+		return MONITOR_GOOD;
+	return job_failed(ret, "%.50s: %u%% used, the limit is %u%%", m->config->path, percent,
+			  m->config->limit_percent);
 }
 
-static void check_read(const struct monitor *m, struct job_result *ret)
+static int check_read(const struct monitor *m, struct job_result *ret)
 {
 	const int flags = O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
 	_cleanup_close_ int fd = -1;
@@ -61,17 +49,12 @@ static void check_read(const struct monitor *m, struct job_result *ret)
 	fd = open(m->config->path, flags | O_DIRECT);
 	if (fd < 0 && errno == EINVAL) /* a file system in memory has nothing to bypass */
 		fd = open(m->config->path, flags);
-	if (fd < 0) {
-		fail(m, ret, "cannot be opened", errno);
-		return;
-	}
-	n = read(fd, get_block(), BLOCK);
-	if (n < 0) {
-		fail(m, ret, "cannot be read", errno);
-	} else if (n == 0) {
-		ret->outcome = MONITOR_FAILED;
-		(void)snprintf(ret->text, sizeof ret->text, "%.60s: empty", m->config->path);
-	}
+	if (fd < 0)
+		return fail(m, ret, "cannot be opened", errno);
+	n = read(fd, block, BLOCK);
+	if (n < 0)
+		return fail(m, ret, "cannot be read", errno);
+	return n == 0 ? job_failed(ret, "%.60s: empty", m->config->path) : MONITOR_GOOD;
 }
 
 /* Returns what could not be done, with the reason in `errno`, or NULL. */
@@ -89,7 +72,7 @@ static const char *write_file(int directory, const char *name)
 	/* At once: nothing is left of a check that is cut while the disk makes it wait. */
 	if (unlinkat(directory, name, 0) < 0)
 		return "cannot remove a file";
-	n = write(fd, get_block(), BLOCK);
+	n = write(fd, block, BLOCK);
 	if (n < 0)
 		return "cannot write a file";
 	errno = ENOSPC;
@@ -100,40 +83,30 @@ static const char *write_file(int directory, const char *name)
 	return NULL;
 }
 
-static void check_write(const struct monitor *m, struct job_result *ret)
+static int check_write(const struct monitor *m, struct job_result *ret)
 {
 	_cleanup_close_ int directory = -1;
 	char name[NAME_SIZE + 32];
 	const char *fault;
 
 	directory = open(m->config->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (directory < 0) {
-		fail(m, ret, "cannot be opened as a directory", errno);
-		return;
-	}
+	if (directory < 0)
+		return fail(m, ret, "cannot be opened as a directory", errno);
 	(void)snprintf(name, sizeof name, ".holdfast-%s.check", m->config->name);
 	fault = write_file(directory, name);
-	if (fault)
-		fail(m, ret, fault, errno);
+	return fault ? fail(m, ret, fault, errno) : MONITOR_GOOD;
 }
 
 static void check_disk(const struct monitor *m, struct job_result *ret)
 {
-	switch (m->config->method) {
-	case DISK_READ:
-		check_read(m, ret);
-		break;
-	case DISK_WRITE:
-		check_write(m, ret);
-		break;
-	case DISK_SPACE:
-	default:
-		check_space(m, ret);
-		break;
-	}
+	if (m->config->method == DISK_READ)
+		ret->outcome = check_read(m, ret);
+	else if (m->config->method == DISK_WRITE)
+		ret->outcome = check_write(m, ret);
+	else
+		ret->outcome = check_space(m, ret);
 }
 
-static const struct job disk_job = {
-	.run = check_disk, .done = job_judge, .waits_for = "the disk did not answer"};
+static const struct job disk_job = {.run = check_disk, .waits_for = "the disk did not answer"};
 
 const struct monitor_driver monitor_driver_disk = {.job = &disk_job};

@@ -12,6 +12,10 @@
 #include <arpa/inet.h>
 #include <sys/epoll.h>
 
+/* For all monitors of both types; made when the first one needs it. */
+static struct net *net;
+static sd_event_source *source;
+
 static void hurry(struct worker *w, enum monitor_type type)
 {
 	for (uint16_t i = 0; i < w->config->n_monitors; i++)
@@ -23,8 +27,8 @@ static void take_news(struct worker *w)
 {
 	struct net_event event;
 
-	net_dispatch(w->net, clock_boot());
-	while (net_next_event(w->net, &event) > 0) {
+	net_dispatch(net, clock_boot());
+	while (net_next_event(net, &event) > 0) {
 		hurry(w, MONITOR_FIP);
 		if (event.type == NET_EVENT_LINKS_CHANGED)
 			hurry(w, MONITOR_LINK);
@@ -41,10 +45,10 @@ static int on_news(sd_event_source *, int, uint32_t, void *userdata)
 static bool look(struct monitor *m)
 {
 	struct worker *w = m->worker;
-	int r = w->net ? 0 : net_new(&w->net);
+	int r = net ? 0 : net_new(&net);
 
-	if (r >= 0 && !w->net_source)
-		r = sd_event_add_io(w->event, &w->net_source, net_fd(w->net), EPOLLIN, on_news, w);
+	if (r >= 0 && !source)
+		r = sd_event_add_io(w->event, &source, net_fd(net), EPOLLIN, on_news, w);
 	if (r < 0) {
 		worker_failed(m, "cannot ask the kernel: %s", error_words(-r));
 		return false;
@@ -59,7 +63,7 @@ static void link_begin(struct monitor *m)
 
 	if (!look(m))
 		return;
-	fault = net_link_fault(m->worker->net, m->config->interface);
+	fault = net_link_fault(net, m->config->interface);
 	if (fault)
 		worker_failed(m, "%s: %s", m->config->interface, fault);
 	else
@@ -77,11 +81,11 @@ static void fip_begin(struct monitor *m)
 	if (!look(m))
 		return;
 	(void)inet_ntop(fip->family, &fip->address, text, sizeof text);
-	if (fip->interface[0] && !net_has_interface(m->worker->net, fip->interface)) {
+	if (fip->interface[0] && !net_has_interface(net, fip->interface)) {
 		worker_failed(m, "%s: no interface %s", text, fip->interface);
 		return;
 	}
-	if (!net_has_address(m->worker->net, fip, interface, &foreign)) {
+	if (!net_has_address(net, fip, interface, &foreign)) {
 		worker_failed(m, "%s is not on %s", text,
 			      fip->interface[0] ? fip->interface : "any interface");
 		return;
@@ -89,7 +93,7 @@ static void fip_begin(struct monitor *m)
 	if (foreign)
 		fault = "another host has the address";
 	else if (m->config->check_link)
-		fault = net_link_fault(m->worker->net, interface);
+		fault = net_link_fault(net, interface);
 	if (fault)
 		worker_failed(m, "%s on %s: %s", text, interface, fault);
 	else

@@ -50,8 +50,6 @@ struct monitors {
 	uint32_t asked; /* turn; 0: answered */
 };
 
-static int start(struct monitors *m, ha_time now);
-
 /* ---- the process ---- */
 
 /* Closes what leads to the process, which ends by itself when its socket is closed. */
@@ -76,20 +74,17 @@ static void begin_anew(struct monitors *m)
 	m->asked = 0;
 }
 
-/* How long to wait until another one is started: it may die again and again. */
-static uint64_t pause_us(struct monitors *m, ha_time now)
+/* The next one may have to wait: it may die again and again. */
+static void died(struct monitors *m, const char *text, ha_time now)
 {
+	uint64_t wait_us;
+
 	if (ha_time_since(now, m->starts_since) >= STARTS_WINDOW_US) {
 		m->starts_since = now;
 		m->starts = 0;
 	}
-	return ++m->starts <= STARTS_MAX ? 0 : START_PAUSE_US;
-}
-
-static void died(struct monitors *m, const char *text, ha_time now)
-{
-	uint64_t wait_us = pause_us(m, now);
-
+	wait_us = ++m->starts <= STARTS_MAX ? 0 : START_PAUSE_US;
+	let_go(m);
 	begin_anew(m);
 	m->start_at = ha_time_add(now, wait_us);
 	m->config.died(text, wait_us, m->config.userdata);
@@ -106,17 +101,8 @@ static void on_end(uint32_t job, const struct proc_end *end, void *userdata)
 		       end->text[0] ? end->text : "exit status 0");
 	/* Its orders may not have arrived: then first waits are still to come. */
 	m->unsent |= end->how == PROC_NOT_RUN;
-	let_go(m);
 	died(m, end->how == PROC_NOT_RUN ? end->text : text, clock_boot());
 	m->config.settled(m->config.userdata);
-}
-
-/* The worker is there, but answers nothing. */
-static void kill_hanging(struct monitors *m, ha_time now)
-{
-	proc_job_end(m->config.jobs, m->job);
-	let_go(m);
-	died(m, "the monitor process hung and was killed", now);
 }
 
 /* ---- orders ---- */
@@ -177,44 +163,17 @@ void monitor_ratio(struct monitors *monitors, uint16_t ratio)
 
 /* ---- reports ---- */
 
-static void take_verdict(struct monitors *m, struct monitor_verdict *v)
+static void take_news(struct monitors *m, struct monitor_news *news)
 {
-	const struct monitor_order *o;
+	struct ordered *o = &m->ordered[news->monitor];
 
-	if (v->monitor >= m->n)
-		return;
-	o = &m->ordered[v->monitor].order;
-	if (!o->run || o->turn != v->turn)
-		return; /* on its way when it was stopped */
-	if (v->status != MONITOR_NORMAL && v->status != MONITOR_CAUTION &&
-	    v->status != MONITOR_ERROR)
-		return;
-	v->text[sizeof v->text - 1] = '\0';
-	m->config.verdict(v->monitor, v->status, v->text, m->config.userdata);
-}
-
-static void take_report(struct monitors *m, struct monitor_report *report)
-{
-	if (report->n > MONITOR_REPORT_MAX)
-		return;
-	switch ((enum monitor_report_kind)report->kind) {
-	case MONITOR_REPORT_VERDICTS:
-		for (uint32_t i = 0; i < report->n; i++)
-			take_verdict(m, &report->verdicts[i]);
-		break;
-	case MONITOR_REPORT_STATS:
-		for (uint32_t i = 0; i < report->n; i++)
-			if (report->figures[i].monitor < m->n)
-				m->ordered[report->figures[i].monitor].stats =
-					report->figures[i].stats;
-		break;
-	case MONITOR_REPORT_DONE:
-		if (m->asked == report->turn)
-			m->asked = 0;
-		break;
-	default:
-		break;
-	}
+	o->stats = news->stats;
+	if (!news->has_verdict || !o->order.run || o->order.turn != news->turn)
+		return; /* a verdict may have been on its way when the monitor was stopped */
+	news->text[sizeof news->text - 1] = '\0';
+	if (news->status == MONITOR_NORMAL || news->status == MONITOR_CAUTION ||
+	    news->status == MONITOR_ERROR)
+		m->config.verdict(news->monitor, news->status, news->text, m->config.userdata);
 }
 
 static int on_socket(sd_event_source *source, int fd, uint32_t events, void *userdata)
@@ -238,14 +197,19 @@ static int on_socket(sd_event_source *source, int fd, uint32_t events, void *use
 			(void)sd_event_source_set_enabled(source, SD_EVENT_OFF);
 			break;
 		}
-		if (n == (ssize_t)sizeof report)
-			take_report(m, &report);
+		if (n != (ssize_t)sizeof report || report.n > MONITOR_REPORT_MAX)
+			continue;
+		for (uint32_t k = 0; k < report.n; k++)
+			if (report.of[k].monitor < m->n)
+				take_news(m, &report.of[k]);
+		if (report.answered == m->asked)
+			m->asked = 0;
 	}
 	m->config.settled(m->config.userdata);
 	return 0;
 }
 
-/* ---- figures ---- */
+/* ---- figures, which also show that the process does not hang ---- */
 
 void monitor_stats(const struct monitors *monitors, uint16_t monitor, struct monitor_stats *ret)
 {
@@ -271,37 +235,6 @@ void monitor_stats_refresh(struct monitors *monitors)
 {
 	if (monitors->job)
 		ask(monitors, clock_boot());
-}
-
-/* ---- time ---- */
-
-ha_time monitor_deadline(const struct monitors *monitors)
-{
-	ha_time at = monitors->start_at;
-
-	if (monitors->job) {
-		at = ha_time_min(at, monitors->ask_at);
-		if (monitors->asked)
-			at = ha_time_min(at, monitors->answer_by);
-	}
-	return at;
-}
-
-void monitor_dispatch(struct monitors *monitors, ha_time now)
-{
-	if (ha_time_reached(monitors->start_at, now)) {
-		int r = start(monitors, now);
-
-		if (r < 0)
-			died(monitors, "the monitor process cannot be started", now);
-		return;
-	}
-	if (!monitors->job)
-		return;
-	if (monitors->asked && ha_time_reached(monitors->answer_by, now))
-		kill_hanging(monitors, now);
-	else if (ha_time_reached(monitors->ask_at, now))
-		ask(monitors, now);
 }
 
 /* ---- life ---- */
@@ -361,6 +294,28 @@ static void start_if_needed(struct monitors *m)
 	m->start_at = HA_TIME_NEVER;
 	if (needed && start(m, clock_boot()) < 0)
 		m->start_at = HA_TIME_ZERO;
+}
+
+ha_time monitor_deadline(const struct monitors *m)
+{
+	if (!m->job)
+		return m->start_at;
+	return m->asked ? ha_time_min(m->ask_at, m->answer_by) : m->ask_at;
+}
+
+void monitor_dispatch(struct monitors *m, ha_time now)
+{
+	if (!ha_time_reached(monitor_deadline(m), now))
+		return;
+	if (!m->job) {
+		if (start(m, now) < 0)
+			died(m, "the monitor process cannot be started", now);
+	} else if (m->asked && ha_time_reached(m->answer_by, now)) {
+		proc_job_end(m->config.jobs, m->job);
+		died(m, "the monitor process hung and was killed", now);
+	} else {
+		ask(m, now);
+	}
 }
 
 int monitor_new(const struct monitors_config *config, struct monitors **ret)

@@ -93,22 +93,6 @@ int http_reply_feed(struct http_reply *reply, const char *data, size_t n)
 
 /* ---- processes ---- */
 
-/* Digits at `*at`; false: there are none, or too many. */
-static bool take_number(const char **at, const char *end, uint64_t *ret)
-{
-	uint64_t v = 0;
-
-	if (*at == end || !is_digit(**at))
-		return false;
-	for (; *at < end && is_digit(**at); (*at)++) {
-		if (v > (UINT64_MAX - 9) / 10)
-			return false;
-		v = v * 10 + (uint64_t)(**at - '0');
-	}
-	*ret = v;
-	return true;
-}
-
 /* The first line is a number and nothing else. */
 int pid_file_parse(const char *text, size_t n, int32_t *ret_pid)
 {
@@ -123,51 +107,35 @@ int pid_file_parse(const char *text, size_t n, int32_t *ret_pid)
 	return 0;
 }
 
-/* Moves `*at` behind `n` fields and the spaces that end them. */
-static bool skip_fields(const char **at, const char *end, unsigned int n)
-{
-	while (n-- > 0) {
-		const char *space = memchr(*at, ' ', (size_t)(end - *at));
-
-		if (!space)
-			return false;
-		*at = space + 1;
-	}
-	return true;
-}
-
+/* The name may hold anything. Behind it stand fields 3 to 22 of proc(5). */
 int proc_stat_parse(const char *text, size_t n, struct proc_stat *ret)
 {
-	const char *at = text, *end = text + n, *name, *close;
+	char line[PROC_STAT_SIZE + 1], number[16], ticks[24];
 	struct proc_stat stat = {0};
+	const char *close;
 	uint64_t pid;
-	size_t length;
+	int name = 0;
 
-	if (!take_number(&at, end, &pid) || pid < 1 || pid > INT32_MAX)
+	(void)snprintf(line, sizeof line, "%.*s", (int)n, text);
+	(void)sscanf(line, "%15[0-9] (%n", number, &name);
+	close = strrchr(line, ')');
+	if (!name || !close || parse_u64(number, 1, INT32_MAX, &pid) < 0 ||
+	    sscanf(close,
+		   ")%*1[ ]%c %*s %*s %*s %*s %*s %*s %*s %*s %*s "
+		   "%*s %*s %*s %*s %*s %*s %*s %*s %*s %23[0-9]",
+		   &stat.state, ticks) != 2 ||
+	    parse_u64(ticks, 0, UINT64_MAX, &stat.start_ticks) < 0)
 		return -EBADMSG;
-	if (end - at < 2 || at[0] != ' ' || at[1] != '(')
-		return -EBADMSG;
-	name = at + 2;
-	close = memrchr(name, ')', (size_t)(end - name)); /* a name may hold anything */
-	if (!close || end - close < 4 || close[1] != ' ' || close[3] != ' ')
-		return -EBADMSG;
-	length = (size_t)(close - name);
-	if (length >= sizeof stat.name)
-		length = sizeof stat.name - 1;
-	memcpy(stat.name, name, length);
+	(void)snprintf(stat.name, sizeof stat.name, "%.*s", (int)(close - line - name),
+		       line + name);
 	stat.pid = (int32_t)pid;
-	stat.state = close[2];
-	at = close + 4;
-	/* from field 4 to field 22 of proc(5) */
-	if (!skip_fields(&at, end, 18) || !take_number(&at, end, &stat.start_ticks))
-		return -EBADMSG;
 	*ret = stat;
 	return 0;
 }
 
 /* ---- output of programs ---- */
 
-static bool take_line(struct lines *lines)
+bool lines_end(struct lines *lines)
 {
 	size_t n = lines->n;
 
@@ -188,11 +156,6 @@ size_t lines_feed(struct lines *lines, const char *data, size_t n, bool *ret_lin
 
 	for (size_t i = 0; i < all && i < room; i++)
 		lines->now[lines->n++] = data[i] ? data[i] : '?'; /* it is text from here on */
-	*ret_line = end && take_line(lines);
+	*ret_line = end && lines_end(lines);
 	return end ? all + 1 : all;
-}
-
-bool lines_end(struct lines *lines)
-{
-	return take_line(lines);
 }

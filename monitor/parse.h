@@ -43,6 +43,7 @@ _must_check_ int http_reply_feed(struct http_reply *reply, const char *data, siz
 /* The first line of a pid file. -EINVAL: it is no number of a process. */
 _must_check_ int pid_file_parse(const char *text, size_t n, int32_t *ret_pid);
 
+#define PROC_STAT_SIZE 512 /* of a line, as far as it is read */
 struct proc_stat {
 	int32_t pid;
 	char name[64];

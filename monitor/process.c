@@ -1,165 +1,138 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* process: enough processes of a name live. One look at /proc serves all monitors that check within
- * a moment. A whole path is compared in a child: to read the arguments of a process may hang. */
-#include "monitor/parse.h"
-#include "monitor/process.h"
-#include "util/clock.h"
+/* The monitors of processes, by what /proc shows: `process` and `pid`. */
+#include "monitor/worker.h"
 
-#include <ctype.h>
+#include "monitor/parse.h"
+#include "util/clock.h"
+#include "util/parse.h"
+
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
+#include <sys/epoll.h>
+#include <sys/pidfd.h>
+#include <sys/stat.h>
 
 #define COMM_SIZE     16 /* the kernel keeps that much of a name, with its NUL */
 #define PROCESSES_MAX (1U << 20)
-#define STAT_SIZE     512
+#define PID_FILE_SIZE 64
 #define LOOK_MAX_US   USEC_PER_SEC /* oldest look that a check may use; a part of its interval */
 #define LOOK_PARTS    4
 
-struct processes {
-	bool looked;
-	ha_time at;
-	size_t n, size;
-	char (*names)[COMM_SIZE];
-};
-
 /* ---- /proc ---- */
 
-/* Reads a small file below a directory. Returns its length, -errno. */
-static ssize_t read_small(int directory, const char *path, char *ret, size_t size)
+/* Reads a small file of a process. Returns its length, -errno. */
+static ssize_t read_small(int32_t pid, const char *name, char *ret, size_t size)
 {
-	_cleanup_close_ int fd = openat(directory, path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	_cleanup_close_ int fd = -1;
+	char path[32];
 	ssize_t n;
 
-	if (fd < 0)
-		return -errno;
-	n = read(fd, ret, size);
+	(void)snprintf(path, sizeof path, "/proc/%d/%s", pid, name);
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	n = fd < 0 ? -1 : read(fd, ret, size);
 	return n < 0 ? -errno : n;
 }
 
-static int read_stat_at(int proc, const char *pid, struct proc_stat *ret)
+/* False: there is no such process. */
+static bool read_stat(int32_t pid, struct proc_stat *ret)
 {
-	char path[32], text[STAT_SIZE];
-	ssize_t n;
+	char text[PROC_STAT_SIZE];
+	ssize_t n = read_small(pid, "stat", text, sizeof text);
 
-	(void)snprintf(path, sizeof path, "%.20s/stat", pid);
-	n = read_small(proc, path, text, sizeof text);
-	if (n < 0)
-		return (int)n;
-	return proc_stat_parse(text, (size_t)n, ret);
+	return n >= 0 && proc_stat_parse(text, (size_t)n, ret) >= 0;
 }
 
-int process_read_stat(int32_t pid, struct proc_stat *ret)
+/* The next process of /proc that lives: a zombie does nothing any more. False: there is none. */
+static bool next_process(DIR *proc, struct proc_stat *ret)
 {
-	char directory[20];
+	const struct dirent *entry;
+	uint64_t pid;
 
-	(void)snprintf(directory, sizeof directory, "/proc/%d", pid);
-	return read_stat_at(AT_FDCWD, directory, ret);
+	while ((entry = readdir(proc)))
+		if (parse_u64(entry->d_name, 1, INT32_MAX, &pid) >= 0 &&
+		    read_stat((int32_t)pid, ret) && !strchr("ZXx", ret->state))
+			return true;
+	return false;
 }
 
-/* A zombie does nothing any more. */
-static bool is_alive(const struct proc_stat *stat)
+/* ---- process: enough processes of a name live ---- */
+
+/* One look at /proc serves all monitors that check within a moment. */
+static struct {
+	ha_time at; /* ZERO: there was none */
+	size_t n, size;
+	char (*names)[COMM_SIZE];
+} seen;
+
+static bool add_name(const char *name)
 {
-	return stat->state != 'Z' && stat->state != 'X' && stat->state != 'x';
-}
+	if (seen.n == seen.size) {
+		size_t size = seen.size ? 2 * seen.size : 512;
+		void *names =
+			size <= PROCESSES_MAX ? reallocarray(seen.names, size, COMM_SIZE) : NULL;
 
-/* ---- by name ---- */
-
-static bool add_name(struct processes *p, const char *name)
-{
-	if (p->n == p->size) {
-		size_t size = p->size ? 2 * p->size : 512;
-		char(*names)[COMM_SIZE] = NULL;
-
-		if (size <= PROCESSES_MAX)
-			names = reallocarray(p->names, size, sizeof *names);
 		if (!names)
 			return false;
-		p->names = names;
-		p->size = size;
+		seen.names = names;
+		seen.size = size;
 	}
-	(void)snprintf(p->names[p->n++], COMM_SIZE, "%.15s", name);
+	(void)snprintf(seen.names[seen.n++], COMM_SIZE, "%.15s", name);
 	return true;
 }
 
-static int look(struct processes *p)
+static int look(const struct monitor *m)
 {
-	DIR *directory = opendir("/proc");
-	const struct dirent *entry;
+	uint64_t age_us = ha_time_since(clock_boot(), seen.at);
 	struct proc_stat stat;
-	int r = 0;
+	bool fits = true;
+	DIR *proc;
 
-	if (!directory)
-		return -errno;
-	p->n = 0;
-	while (r == 0 && (entry = readdir(directory))) {
-		if (!isdigit((unsigned char)entry->d_name[0]))
-			continue;
-		if (read_stat_at(dirfd(directory), entry->d_name, &stat) < 0)
-			continue; /* it has ended meanwhile */
-		if (is_alive(&stat) && !add_name(p, stat.name))
-			r = -ENOMEM;
-	}
-	(void)closedir(directory); /* was only read */
-	p->looked = r == 0;
-	p->at = clock_boot();
-	return r;
-}
-
-static int look_again(struct monitor *m)
-{
-	struct worker *w = m->worker;
-	uint64_t age_us = m->config->interval_us / LOOK_PARTS;
-
-	if (!w->processes)
-		w->processes = calloc(1, sizeof *w->processes);
-	if (!w->processes)
-		return -ENOMEM;
-	if (age_us > LOOK_MAX_US)
-		age_us = LOOK_MAX_US;
-	if (w->processes->looked &&
-	    ha_time_before(clock_boot(), ha_time_add(w->processes->at, age_us)))
+	if (seen.at.us && age_us < LOOK_MAX_US && age_us < m->config->interval_us / LOOK_PARTS)
 		return 0;
-	return look(w->processes);
-}
-
-static uint32_t minimum(const struct monitor_config *config)
-{
-	return config->minimum ? config->minimum : 1;
+	proc = opendir("/proc");
+	if (!proc)
+		return -errno;
+	seen.n = 0;
+	while (fits && next_process(proc, &stat))
+		fits = add_name(stat.name);
+	(void)closedir(proc); /* was only read */
+	seen.at = fits ? clock_boot() : HA_TIME_ZERO;
+	return fits ? 0 : -ENOMEM;
 }
 
 static void judge_count(struct monitor *m, uint64_t count)
 {
-	if (count >= minimum(m->config))
+	uint32_t minimum = m->config->minimum ? m->config->minimum : 1;
+
+	if (count >= minimum)
 		worker_good(m);
 	else if (count == 0)
 		worker_failed(m, "no process %.60s is running", m->config->process);
 	else
 		worker_failed(m, "%llu processes %.40s are running, at least %u should",
-			      (unsigned long long)count, m->config->process, minimum(m->config));
+			      (unsigned long long)count, m->config->process, minimum);
 }
 
 static void check_name(struct monitor *m)
 {
-	char name[COMM_SIZE];
 	uint64_t count = 0;
-	int r = look_again(m);
+	int r = look(m);
 
 	if (r < 0) {
 		worker_failed(m, "cannot read /proc: %s", error_words(-r));
 		return;
 	}
-	(void)snprintf(name, sizeof name, "%.15s", m->config->process);
-	for (size_t i = 0; i < m->worker->processes->n; i++)
-		count += strcmp(m->worker->processes->names[i], name) == 0;
+	for (size_t i = 0; i < seen.n; i++)
+		count += strncmp(seen.names[i], m->config->process, COMM_SIZE - 1) == 0;
 	judge_count(m, count);
 }
 
-/* ---- by path, in a child ---- */
+/* ---- or of a whole path, in a child: to read the arguments of a process may hang ---- */
 
 /* The program that is looked for. A link may lead to it, as /bin does on many systems. */
 struct program {
@@ -190,22 +163,21 @@ static bool same_name(const char *a, const char *b)
 	return strcmp(in_a ? in_a + 1 : a, in_b ? in_b + 1 : b) == 0;
 }
 
-static bool is_program(int proc, const char *pid, const struct program *program)
+static bool is_program(int32_t pid, const struct program *program)
 {
 	static const char deleted[] = " (deleted)";
 	char path[32], file[PATH_MAX + sizeof deleted] = "", called[PATH_MAX];
 	ssize_t n;
 
-	(void)snprintf(path, sizeof path, "%.20s/exe", pid);
-	n = readlinkat(proc, path, file, sizeof file - 1);
+	(void)snprintf(path, sizeof path, "/proc/%d/exe", pid);
+	n = readlink(path, file, sizeof file - 1);
 	file[n > 0 ? n : 0] = '\0';
 	/* Replaced on disk by an update, it still is that program. */
 	if (n >= (ssize_t)sizeof deleted && strcmp(file + n - (sizeof deleted - 1), deleted) == 0)
 		file[n - (ssize_t)(sizeof deleted - 1)] = '\0';
 	if (file[0] && (strcmp(file, program->path) == 0 || strcmp(file, program->in_folder) == 0))
 		return true;
-	(void)snprintf(path, sizeof path, "%.20s/cmdline", pid);
-	n = read_small(proc, path, called, sizeof called - 1);
+	n = read_small(pid, "cmdline", called, sizeof called - 1);
 	if (n <= 0)
 		return false;
 	called[n] = '\0';
@@ -217,31 +189,22 @@ static bool is_program(int proc, const char *pid, const struct program *program)
 static void count_program(const struct monitor *m, struct job_result *ret)
 {
 	DIR *directory = opendir("/proc");
-	const struct dirent *entry;
 	struct program program;
 	struct proc_stat stat;
 
 	if (!directory) {
-		job_failed(ret, "cannot read /proc", errno);
+		job_failed(ret, "cannot read /proc: %s", error_words(errno));
 		return;
 	}
 	resolve(m->config->process, &program);
-	while ((entry = readdir(directory))) {
-		if (!isdigit((unsigned char)entry->d_name[0]))
-			continue;
-		if (is_program(dirfd(directory), entry->d_name, &program) &&
-		    read_stat_at(dirfd(directory), entry->d_name, &stat) >= 0)
-			ret->value[0] += is_alive(&stat);
-	}
+	while (next_process(directory, &stat))
+		ret->value[0] += is_program(stat.pid, &program);
 	(void)closedir(directory); /* was only read */
 }
 
 static void program_counted(struct monitor *m, const struct job_result *result)
 {
-	if (result->outcome == MONITOR_GOOD)
-		judge_count(m, result->value[0]);
-	else
-		worker_failed(m, "%s", result->text);
+	judge_count(m, result->value[0]);
 }
 
 static const struct job count_job = {
@@ -256,3 +219,122 @@ static void process_begin(struct monitor *m)
 }
 
 const struct monitor_driver monitor_driver_process = {.begin = process_begin};
+
+/* ---- pid: the process that a pid file names lives ---- */
+
+/* What a pid file said, and which file it was. */
+struct pid_file {
+	int32_t pid;
+	uint64_t inode, changed_ns;
+};
+
+/*
+ * The process that was taken for the one that the file means. A pidfd is held, so its end is
+ * noticed at once. A number that the kernel has given to another process meanwhile is told by its
+ * start time: with the file unchanged, it must be the one that was there before.
+ */
+struct watched {
+	struct pid_file file;
+	uint64_t start_ticks;
+	sd_event_source *source; /* closes the pidfd; NULL: it has ended, or is not watched */
+};
+
+/* What is known of the process stays: after the next start, another process that has got its number
+ * is still recognized. */
+static void let_go(struct monitor *m)
+{
+	struct watched *watched = m->own;
+
+	watched->source = sd_event_source_disable_unref(watched->source);
+}
+
+static bool has_ended(int pidfd)
+{
+	struct pollfd p = {.fd = pidfd, .events = POLLIN};
+
+	return poll(&p, 1, 0) != 0;
+}
+
+static int on_end(sd_event_source *, int, uint32_t, void *userdata)
+{
+	struct monitor *m = userdata;
+
+	let_go(m);
+	worker_hurry(m);
+	return 0;
+}
+
+static bool same_file(const struct pid_file *a, const struct pid_file *b)
+{
+	return a->pid == b->pid && a->inode == b->inode && a->changed_ns == b->changed_ns;
+}
+
+/* Takes the process that the file names. A text says why not. */
+static const char *take_process(struct monitor *m, const struct pid_file *file)
+{
+	struct watched *watched = m->own;
+	_cleanup_close_ int pidfd = pidfd_open(file->pid, 0);
+	struct proc_stat stat;
+	int r;
+
+	if (pidfd < 0)
+		return errno == ESRCH || errno == EINVAL ? "is not running" : error_words(errno);
+	/* The descriptor says that the number meant the same process until after the reading. */
+	if (!read_stat(file->pid, &stat) || has_ended(pidfd))
+		return "is not running";
+	if (watched->start_ticks && same_file(&watched->file, file) &&
+	    watched->start_ticks != stat.start_ticks)
+		return "has ended; another process has its number now";
+	let_go(m);
+	watched->file = *file;
+	watched->start_ticks = stat.start_ticks;
+	r = sd_event_add_io(m->worker->event, &watched->source, pidfd, EPOLLIN, on_end, m);
+	if (r >= 0 && sd_event_source_set_io_fd_own(watched->source, true) >= 0)
+		(void)TAKE_FD(pidfd);
+	return r < 0 ? error_words(-r) : NULL;
+}
+
+static void judge_process(struct monitor *m, const struct job_result *result)
+{
+	const struct pid_file *file =
+		&(struct pid_file){(int32_t)result->value[0], result->value[1], result->value[2]};
+	struct watched *watched = m->own;
+	const char *fault = NULL;
+
+	if (watched->source && watched->file.pid == file->pid &&
+	    !has_ended(sd_event_source_get_io_fd(watched->source)))
+		watched->file = *file; /* perhaps written anew */
+	else
+		fault = take_process(m, file);
+	if (fault)
+		worker_failed(m, "process %d of %.40s %s", file->pid, m->config->pid_file, fault);
+	else
+		worker_good(m);
+}
+
+/* In another process. */
+static void read_file(const struct monitor *m, struct job_result *ret)
+{
+	const char *path = m->config->pid_file;
+	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+	char text[PID_FILE_SIZE];
+	struct stat st = {0};
+	int32_t pid = 0;
+	ssize_t n = fd < 0 ? -1 : fstat(fd, &st);
+
+	if (n == 0 && S_ISREG(st.st_mode))
+		n = read(fd, text, sizeof text);
+	if (n < 0)
+		job_failed(ret, "%.50s: %s", path, error_words(errno));
+	else if (pid_file_parse(text, (size_t)n, &pid) < 0)
+		job_failed(ret, "%.60s has no process number", path);
+	ret->value[0] = (uint64_t)pid;
+	ret->value[1] = st.st_ino;
+	ret->value[2] = (uint64_t)st.st_mtim.tv_sec * 1000000000ULL + (uint64_t)st.st_mtim.tv_nsec;
+}
+
+static const struct job read_job = {
+	.run = read_file, .done = judge_process, .waits_for = "the pid file could not be read"};
+
+const struct monitor_driver monitor_driver_pid = {
+	.own_size = sizeof(struct watched), .job = &read_job, .stop = let_go};

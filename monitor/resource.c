@@ -8,7 +8,7 @@
  * know, or was not asked for want of a process, leaves all as it is.
  */
 #include "include/resource.h"
-#include "monitor/program.h"
+#include "monitor/worker.h"
 #include "util/clock.h"
 
 #include <stdio.h>
@@ -17,7 +17,8 @@
 #define PATIENCE_US (10 * USEC_PER_SEC) /* an agent may say too early that it has started */
 
 struct looks {
-	unsigned int n, now; /* which one is in progress */
+	unsigned int n;	  /* 0: its agent has not said yet how to look */
+	unsigned int now; /* which one is in progress */
 	struct resource_look of[RESOURCE_LOOKS_MAX];
 	ha_time due[RESOURCE_LOOKS_MAX];
 	bool good[RESOURCE_LOOKS_MAX]; /* once, since the start */
@@ -32,28 +33,14 @@ static const struct resource_config *resource_of(const struct monitor *m)
 
 /* ---- in a process for jobs ---- */
 
-static void run_program(struct proc_program *program, const char *mark, struct proc_end *ret,
-			char ret_reason[static EVENT_TEXT_SIZE], void *userdata)
-{
-	struct program_run run = {.program = *program, .mark = mark};
-
-	program_run(&run, userdata);
-	*ret = run.end;
-	(void)snprintf(ret_reason, EVENT_TEXT_SIZE, "%.*s", EVENT_TEXT_SIZE - 1, run.last);
-}
-
 static void look(const struct monitor *m, struct job_result *ret)
 {
 	const struct resource_runner runner = {
-		.config = m->worker->config, .run = run_program, .userdata = ret};
+		.config = m->worker->config, .run = job_run_program, .userdata = ret};
 	const struct resource_config *r = resource_of(m);
 	const struct resource_look how = ret->looks[0];
-	enum resource_found found =
-		resource_watcher(r->type)->look_now(r, &how, &runner, ret->text);
 
-	ret->outcome = found == RESOURCE_RUNS	? MONITOR_GOOD
-		       : found == RESOURCE_GONE ? MONITOR_FAILED
-						: MONITOR_TIMED_OUT;
+	ret->value[0] = resource_watcher(r->type)->look_now(r, &how, &runner, ret->text);
 }
 
 static void ask_how(const struct monitor *m, struct job_result *ret)
@@ -61,7 +48,6 @@ static void ask_how(const struct monitor *m, struct job_result *ret)
 	const struct resource_config *r = resource_of(m);
 	int n = resource_watcher(r->type)->looks(r, ret->looks, ret->text);
 
-	ret->outcome = n > 0 ? MONITOR_GOOD : MONITOR_TIMED_OUT;
 	for (int i = n > 0 ? n : 0; i < RESOURCE_LOOKS_MAX; i++)
 		ret->looks[i] = (struct resource_look){0};
 }
@@ -73,12 +59,11 @@ static void begin(struct monitor *m);
 /* A failure of this check is reported, but causes no recovery. */
 static void count_nothing(struct monitor *m)
 {
-	struct looks *looks = m->keep;
+	struct looks *looks = m->own;
 
 	m->plan.config.retries = UINT8_MAX;
 	m->plan.config.recover_on_timeout = false;
-	if (looks)
-		looks->asked = false;
+	looks->asked = false;
 }
 
 static void unsure(struct monitor *m, const char *text)
@@ -89,7 +74,7 @@ static void unsure(struct monitor *m, const char *text)
 
 static void asked(struct monitor *m)
 {
-	struct looks *looks = m->keep;
+	struct looks *looks = m->own;
 
 	m->plan.config.retries = 1;
 	m->plan.config.recover_on_timeout = true;
@@ -98,14 +83,13 @@ static void asked(struct monitor *m)
 
 static void looked(struct monitor *m, const struct job_result *result)
 {
-	struct looks *looks = m->keep;
+	struct looks *looks = m->own;
 	unsigned int now = looks->now;
 
-	program_omitted(m, result);
-	if (result->outcome == MONITOR_GOOD) {
+	if (result->value[0] == RESOURCE_RUNS) {
 		looks->good[now] = true;
 		worker_good(m);
-	} else if (result->outcome == MONITOR_TIMED_OUT) {
+	} else if (result->value[0] != RESOURCE_GONE) {
 		unsure(m, result->text);
 	} else if (now > 0 && !looks->good[now]) {
 		looks->n = now;
@@ -130,14 +114,13 @@ static ha_time spread_out(const struct monitor *m, ha_time now)
 
 static void told_how(struct monitor *m, const struct job_result *result)
 {
-	struct looks *looks = result->outcome == MONITOR_GOOD ? calloc(1, sizeof *looks) : NULL;
+	struct looks *looks = m->own;
 	ha_time now = clock_boot();
 
-	if (!looks) {
+	if (!result->looks[0].interval_s) {
 		unsure(m, result->text);
 		return;
 	}
-	m->keep = looks;
 	m->plan.patient_until = ha_time_add(now, PATIENCE_US);
 	m->plan.config.interval_us = UINT64_MAX;
 	while (looks->n < RESOURCE_LOOKS_MAX && result->looks[looks->n].interval_s) {
@@ -155,22 +138,19 @@ static void told_how(struct monitor *m, const struct job_result *result)
 
 static const struct job how_job = {
 	.run = ask_how, .done = told_how, .waits_for = "its resource agent gives no metadata"};
-static const struct job look_job = {.run = look,
-				    .done = looked,
-				    .line = program_line,
-				    .begun = asked,
-				    .waits_for = "no answer"};
+static const struct job look_job = {
+	.run = look, .done = looked, .begun = asked, .waits_for = "no answer"};
 
 /* The deepest one that is due, which looks at all that the others do. */
 static void begin(struct monitor *m)
 {
-	struct looks *looks = m->keep;
+	struct looks *looks = m->own;
 	ha_time now = clock_boot();
 
-	if (looks && !looks->asked)
+	if (looks->n && !looks->asked)
 		m->plan.failures = looks->failures;
 	count_nothing(m);
-	if (!looks) {
+	if (!looks->n) {
 		worker_start_job(m, &how_job);
 		return;
 	}
@@ -189,10 +169,10 @@ static void begin(struct monitor *m)
 
 static void stop(struct monitor *m)
 {
-	free(m->keep);
-	m->keep = NULL;
+	memset(m->own, 0, sizeof(struct looks));
 	m->plan.config.interval_us = m->config->interval_us;
 	m->plan.config.timeout_us = m->config->timeout_us;
 }
 
-const struct monitor_driver monitor_driver_resource = {.begin = begin, .stop = stop};
+const struct monitor_driver monitor_driver_resource = {
+	.own_size = sizeof(struct looks), .begin = begin, .stop = stop};

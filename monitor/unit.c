@@ -58,21 +58,16 @@ static void check_unit(const struct monitor *m, struct job_result *ret)
 
 	if (r >= 0 && is_good(unit.state[ACTIVE_STATE]))
 		return;
-	ret->outcome = MONITOR_FAILED;
 	if (r >= 0)
-		(void)snprintf(ret->text, sizeof ret->text, "%.40s is %s (%s, %s)", name,
-			       unit.state[ACTIVE_STATE], unit.state[SUB_STATE],
-			       unit.state[LOAD_STATE]);
+		job_failed(ret, "%.40s is %s (%s, %s)", name, unit.state[ACTIVE_STATE],
+			   unit.state[SUB_STATE], unit.state[LOAD_STATE]);
 	else if (sd_bus_error_is_set(&unit.error) && unit.error.message)
-		(void)snprintf(ret->text, sizeof ret->text, "%.30s: %.60s", name,
-			       unit.error.message);
+		job_failed(ret, "%.30s: %.60s", name, unit.error.message);
 	else
-		(void)snprintf(ret->text, sizeof ret->text, "%.40s: no connection to systemd: %s",
-			       name, error_words(-r));
+		job_failed(ret, "%.40s: no connection to systemd: %s", name, error_words(-r));
 }
 
 static const struct job unit_job = {.run = check_unit,
-				    .done = job_judge,
 				    .about = offsetof(struct monitor_config, unit),
 				    .waits_for = "no answer from systemd"};
 

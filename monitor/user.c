@@ -25,7 +25,6 @@
 struct user {
 	struct watchdog watchdog;
 	bool open;
-	unsigned int told_s;	/* its time as the device has it, once told to the log */
 	sd_event_source *retry; /* of opening it */
 	ha_time busy_since;
 };
@@ -101,7 +100,7 @@ static void use_everything(const struct monitor *m, struct job_result *ret)
 	if (!fault)
 		fault = use_file(m);
 	if (fault)
-		job_failed(ret, fault, errno);
+		job_failed(ret, "%s: %s", fault, error_words(errno));
 }
 
 /* ---- the watchdog ---- */
@@ -125,7 +124,7 @@ static struct watchdog_times times_of(const struct monitor *m)
 static int open_watchdog(struct monitor *m, char error[EVENT_TEXT_SIZE])
 {
 	const struct watchdog_times times = times_of(m);
-	struct user *user = m->keep;
+	struct user *user = m->own;
 	int r;
 
 	if (times.timeout_s < times.least_s) {
@@ -145,10 +144,9 @@ static int open_watchdog(struct monitor *m, char error[EVENT_TEXT_SIZE])
 
 static int feed_watchdog(struct monitor *m)
 {
-	struct user *user = m->keep;
-	int r;
+	struct user *user = m->own;
+	int r = watchdog_set_timeout(&user->watchdog, times_of(m).timeout_s);
 
-	r = watchdog_set_timeout(&user->watchdog, times_of(m).timeout_s);
 	if (r < 0)
 		log_warning("monitor %s: cannot change the timeout of the watchdog: %s",
 			    m->config->name, strerror(-r));
@@ -157,16 +155,11 @@ static int feed_watchdog(struct monitor *m)
 
 /* ---- the check ---- */
 
-static void user_checked(struct monitor *m, const struct job_result *result)
+static void user_checked(struct monitor *m, const struct job_result *)
 {
-	const struct user *user = m->keep;
-	int r;
+	const struct user *user = m->own;
+	int r = user->open ? feed_watchdog(m) : 0;
 
-	if (result->outcome != MONITOR_GOOD) {
-		worker_failed(m, "%s", result->text);
-		return;
-	}
-	r = user->open ? feed_watchdog(m) : 0;
 	if (r < 0)
 		worker_failed(m, "cannot reset the timer of %.50s: %s", m->config->watchdog,
 			      error_words(-r));
@@ -191,7 +184,7 @@ static int on_retry(sd_event_source *, uint64_t, void *userdata)
 /* True: it is tried again in a moment. */
 static bool retry(struct monitor *m)
 {
-	struct user *user = m->keep;
+	struct user *user = m->own;
 
 	if (!ha_time_before(clock_boot(), ha_time_add(user->busy_since, BUSY_WAIT_US)))
 		return false;
@@ -202,7 +195,7 @@ static bool retry(struct monitor *m)
 
 static void try_check(struct monitor *m)
 {
-	const struct user *user = m->keep;
+	const struct user *user = m->own;
 	char error[EVENT_TEXT_SIZE] = "";
 	int r = 0;
 
@@ -218,39 +211,34 @@ static void try_check(struct monitor *m)
 
 static void user_begin(struct monitor *m)
 {
-	struct user *user = m->keep;
+	struct user *user = m->own;
 
-	if (!user)
-		user = m->keep = calloc(1, sizeof *user);
-	if (!user) {
-		worker_failed(m, "no memory");
-		return;
-	}
 	user->busy_since = clock_boot();
 	try_check(m);
 }
 
 static void user_end(struct monitor *m)
 {
-	struct user *user = m->keep;
+	struct user *user = m->own;
 
-	if (user)
-		user->retry = sd_event_source_disable_unref(user->retry);
+	user->retry = sd_event_source_disable_unref(user->retry);
 }
 
 static void user_stop(struct monitor *m)
 {
-	struct user *user = m->keep;
+	struct user *user = m->own;
 
-	if (user && user->open) {
+	if (user->open) {
 		watchdog_close(&user->watchdog);
 		log_notice("monitor %s: has stopped the watchdog %s", m->config->name,
 			   m->config->watchdog);
 	}
-	free(user);
-	m->keep = NULL;
+	*user = (struct user){0};
 }
 
 /* A dummy failure is for the recovery, not for the watchdog, which goes on being fed. */
-const struct monitor_driver monitor_driver_userspace = {
-	.begin = user_begin, .end = user_end, .stop = user_stop, .works_failing = true};
+const struct monitor_driver monitor_driver_userspace = {.own_size = sizeof(struct user),
+							.begin = user_begin,
+							.end = user_end,
+							.stop = user_stop,
+							.works_failing = true};

@@ -43,7 +43,7 @@ enum child_phase { CHILD_RUNNING, CHILD_TERMINATING, CHILD_KILLED, CHILD_GIVEN_U
 
 /* A process for jobs. */
 struct child {
-	struct jobs *jobs;
+	struct worker *worker;
 	LIST_ENTRY(child) link;
 	struct monitor *m; /* whose job it does; NULL: none */
 	ha_time since;	   /* when it began that job */
@@ -58,14 +58,6 @@ struct child {
 	sd_event_source *timer;	 /* of the phase */
 };
 
-struct jobs {
-	struct worker *worker;
-	LIST_HEAD(children, child) children;
-	sd_event_source *signal;
-	TAILQ_HEAD(queue, monitor) queue; /* wait for a child */
-	sd_event_source *timer;		  /* while the queue is not empty */
-};
-
 /* What a child is told. It is a copy of this process, so a pointer means the same there. */
 struct task {
 	const struct monitor *m;
@@ -73,17 +65,15 @@ struct task {
 	struct resource_look look;
 };
 
-enum message_kind { MESSAGE_LINE, MESSAGE_RESULT };
-
 /* What a child says. */
 struct message {
-	enum message_kind kind;
+	bool is_line; /* else the result */
 	struct job_result result;
 	char line[LINE_MAX_BYTES];
 };
 
 static void start_job(struct monitor *m);
-static void serve_queue(struct jobs *jobs);
+static void serve_queue(struct worker *w);
 
 /* ---- ends ---- */
 
@@ -150,8 +140,8 @@ static int on_timer(sd_event_source *source, uint64_t usec, void *userdata);
 static bool set_timer(struct child *child, uint64_t us)
 {
 	child->timer = sd_event_source_disable_unref(child->timer);
-	return sd_event_add_time_relative(child->jobs->worker->event, &child->timer, CLOCK_BOOTTIME,
-					  us, USEC_PER_MSEC, on_timer, child) >= 0;
+	return sd_event_add_time_relative(child->worker->event, &child->timer, CLOCK_BOOTTIME, us,
+					  USEC_PER_MSEC, on_timer, child) >= 0;
 }
 
 /* The leader is gone. What was killed with it may take a moment, or hang. */
@@ -210,12 +200,23 @@ static void make_idle(struct child *child)
 	unsigned int n = 0;
 
 	child->m = NULL;
-	LIST_FOREACH (other, &child->jobs->children, link)
+	LIST_FOREACH (other, &child->worker->children, link)
 		n += other->idle;
 	if (n >= IDLE_MAX)
 		child_end(child);
 	else
 		child->idle = true;
+}
+
+static void judge(struct monitor *m, const struct job_result *result)
+{
+	m->lines.suppressed += result->omitted;
+	if (result->outcome != MONITOR_GOOD)
+		worker_end(m, (enum monitor_outcome)result->outcome, "%s", result->text);
+	else if (m->job->done)
+		m->job->done(m, result);
+	else
+		worker_good(m);
 }
 
 static void take_result(struct child *child, struct job_result *result)
@@ -228,8 +229,8 @@ static void take_result(struct child *child, struct job_result *result)
 	else
 		make_idle(child);
 	if (child_is_gone(m))
-		m->job->done(m, result);
-	serve_queue(child->jobs);
+		judge(m, result);
+	serve_queue(child->worker);
 }
 
 /* False: there is no message; errno is 0 if the child has closed its socket. */
@@ -244,9 +245,9 @@ static bool take_message(struct child *child)
 	if (!child->m || child->phase != CHILD_RUNNING || n != (ssize_t)sizeof message)
 		return n > 0;
 	message.line[sizeof message.line - 1] = '\0';
-	if (message.kind == MESSAGE_LINE && child->m->job->line)
-		child->m->job->line(child->m, message.line);
-	else if (message.kind == MESSAGE_RESULT)
+	if (message.is_line)
+		worker_log_line(child->m, message.line);
+	else
 		take_result(child, &message.result);
 	return true;
 }
@@ -259,9 +260,9 @@ static int on_message(sd_event_source *source, int, uint32_t, void *userdata)
 	return 0;
 }
 
-static void take_end(struct jobs *jobs, const siginfo_t *si)
+static void take_end(struct worker *w, const siginfo_t *si)
 {
-	struct child *child = LIST_FIRST(&jobs->children);
+	struct child *child = LIST_FIRST(&w->children);
 	siginfo_t reaped;
 
 	while (child && (child->remains || child->pid != si->si_pid))
@@ -298,12 +299,6 @@ static int socket_fd; /* in a helper */
 /* The limit of descriptors that this process was started with, which its programs get back. */
 static struct rlimit first_limit;
 
-static void restore_descriptor_limit(void)
-{
-	if (first_limit.rlim_cur)
-		(void)setrlimit(RLIMIT_NOFILE, &first_limit); /* lower than now: always allowed */
-}
-
 static void raise_descriptor_limit(void)
 {
 	struct rlimit limit;
@@ -328,7 +323,7 @@ static bool say(const struct message *message)
 
 void job_say_line(const char *line)
 {
-	struct message message = {.kind = MESSAGE_LINE};
+	struct message message = {.is_line = true};
 
 	(void)snprintf(message.line, sizeof message.line, "%s", line);
 	(void)say(&message); /* a failure ends the process with its next message */
@@ -337,10 +332,10 @@ void job_say_line(const char *line)
 static _Noreturn void serve_jobs(int fd, void *)
 {
 	socket_fd = fd;
-	restore_descriptor_limit();
+	if (first_limit.rlim_cur)
+		(void)setrlimit(RLIMIT_NOFILE, &first_limit); /* lower than now: always allowed */
 	for (;;) {
-		struct message message = {.kind = MESSAGE_RESULT,
-					  .result = {.outcome = MONITOR_GOOD}};
+		struct message message = {.result.outcome = MONITOR_GOOD};
 		struct task task;
 		ssize_t n = read(fd, &task, sizeof task);
 
@@ -357,21 +352,21 @@ static _Noreturn void serve_jobs(int fd, void *)
 
 /* ---- processes for jobs ---- */
 
-static int new_child(struct jobs *jobs, struct child **ret)
+static int new_child(struct worker *w, struct child **ret)
 {
 	struct child *child = calloc(1, sizeof *child);
 	int r;
 
 	if (!child)
 		return -ENOMEM;
-	child->jobs = jobs;
+	child->worker = w;
 	child->fd = -1;
-	LIST_INSERT_HEAD(&jobs->children, child, link);
+	LIST_INSERT_HEAD(&w->children, child, link);
 	r = proc_fork(&(struct proc_child){.run = serve_jobs, .ends_with_us = true}, &child->fd);
 	if (r >= 0) {
 		child->pid = r;
-		r = sd_event_add_io(jobs->worker->event, &child->source, child->fd, EPOLLIN,
-				    on_message, child);
+		r = sd_event_add_io(w->event, &child->source, child->fd, EPOLLIN, on_message,
+				    child);
 	}
 	if (r < 0) {
 		if (child->pid > 0)
@@ -384,13 +379,13 @@ static int new_child(struct jobs *jobs, struct child **ret)
 }
 
 /* -EAGAIN: enough are busy. */
-static int take_child(struct jobs *jobs, struct child **ret)
+static int take_child(struct worker *w, struct child **ret)
 {
 	ha_time now = clock_boot();
 	unsigned int quick = 0;
 	struct child *child = NULL;
 
-	LIST_FOREACH (child, &jobs->children, link) {
+	LIST_FOREACH (child, &w->children, link) {
 		if (child->idle) {
 			child->idle = false;
 			*ret = child;
@@ -398,7 +393,7 @@ static int take_child(struct jobs *jobs, struct child **ret)
 		}
 		quick += child->m && ha_time_since(now, child->since) < SLOW_US;
 	}
-	return quick < QUICK_MAX ? new_child(jobs, ret) : -EAGAIN;
+	return quick < QUICK_MAX ? new_child(w, ret) : -EAGAIN;
 }
 
 /* ---- the queue ---- */
@@ -409,17 +404,17 @@ static int on_look(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-static void look_later(struct jobs *jobs)
+static void look_later(struct worker *w)
 {
-	jobs->timer = sd_event_source_disable_unref(jobs->timer);
-	if (sd_event_add_time_relative(jobs->worker->event, &jobs->timer, CLOCK_BOOTTIME,
-				       QUEUE_LOOK_US, USEC_PER_MSEC, on_look, jobs) < 0)
+	w->queue_timer = sd_event_source_disable_unref(w->queue_timer);
+	if (sd_event_add_time_relative(w->event, &w->queue_timer, CLOCK_BOOTTIME, QUEUE_LOOK_US,
+				       USEC_PER_MSEC, on_look, w) < 0)
 		log_debug("no memory: checks wait for a process to become free");
 }
 
 void worker_leave_queue(struct monitor *m)
 {
-	TAILQ_REMOVE(&m->worker->jobs->queue, m, queue);
+	TAILQ_REMOVE(&m->worker->queue, m, queue);
 	m->queued = false;
 }
 
@@ -430,7 +425,7 @@ static int try_job(struct monitor *m)
 	const char *about =
 		m->job->about ? *(char *const *)((const char *)m->config + m->job->about) : "";
 	struct child *child = NULL;
-	int r = take_child(m->worker->jobs, &child);
+	int r = take_child(m->worker, &child);
 
 	if (r == -EAGAIN)
 		return r;
@@ -450,32 +445,32 @@ static int try_job(struct monitor *m)
 	return 0;
 }
 
-static void serve_queue(struct jobs *jobs)
+static void serve_queue(struct worker *w)
 {
 	struct monitor *m;
 
-	while ((m = TAILQ_FIRST(&jobs->queue))) {
+	while ((m = TAILQ_FIRST(&w->queue))) {
 		worker_leave_queue(m);
 		if (try_job(m) != -EAGAIN)
 			continue;
-		TAILQ_INSERT_HEAD(&jobs->queue, m, queue);
+		TAILQ_INSERT_HEAD(&w->queue, m, queue);
 		m->queued = true;
-		look_later(jobs);
+		look_later(w);
 		return;
 	}
 }
 
 static void start_job(struct monitor *m)
 {
-	struct jobs *jobs = m->worker->jobs;
+	struct worker *w = m->worker;
 
 	worker_waits(m, "no process was free");
-	if (TAILQ_EMPTY(&jobs->queue)) {
+	if (TAILQ_EMPTY(&w->queue)) {
 		if (try_job(m) != -EAGAIN)
 			return;
-		look_later(jobs);
+		look_later(w);
 	}
-	TAILQ_INSERT_TAIL(&jobs->queue, m, queue);
+	TAILQ_INSERT_TAIL(&w->queue, m, queue);
 	m->queued = true;
 }
 
@@ -483,26 +478,18 @@ static void start_job(struct monitor *m)
 
 int jobs_new(struct worker *w)
 {
-	int r;
-
 	raise_descriptor_limit();
-	w->jobs = calloc(1, sizeof *w->jobs);
-	if (!w->jobs)
-		return -ENOMEM;
-	w->jobs->worker = w;
-	LIST_INIT(&w->jobs->children);
-	TAILQ_INIT(&w->jobs->queue);
+	TAILQ_INIT(&w->queue);
 	/* Orphans of a group come to us: reaped, they no longer count as left. */
 	(void)prctl(PR_SET_CHILD_SUBREAPER, 1);
-	r = sd_event_add_signal(w->event, &w->jobs->signal, SIGCHLD, on_signal, w->jobs);
-	return r < 0 ? r : 0;
+	return sd_event_add_signal(w->event, NULL, SIGCHLD, on_signal, w);
 }
 
-void jobs_kill(struct jobs *jobs)
+void jobs_kill(struct worker *w)
 {
 	const struct child *child;
 
-	LIST_FOREACH (child, &jobs->children, link)
+	LIST_FOREACH (child, &w->children, link)
 		(void)child_signal(child->pid, SIGKILL);
 }
 
@@ -522,18 +509,4 @@ void worker_start_job(struct monitor *m, const struct job *job)
 		m->child_waits = true;
 		worker_waits(m, "an earlier check did not end");
 	}
-}
-
-void job_failed(struct job_result *result, const char *what, int error)
-{
-	result->outcome = MONITOR_FAILED;
-	(void)snprintf(result->text, sizeof result->text, "%s: %s", what, error_words(error));
-}
-
-void job_judge(struct monitor *m, const struct job_result *result)
-{
-	if (result->outcome == MONITOR_GOOD)
-		worker_good(m);
-	else
-		worker_end(m, (enum monitor_outcome)result->outcome, "%s", result->text);
 }

@@ -3,7 +3,6 @@
 #include "monitor/worker.h"
 
 #include "include/proc.h"
-#include "monitor/report.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/parse.h"
@@ -93,7 +92,7 @@ static void obey(struct monitor *m, const struct monitor_order *order)
 	m->failing = order->failing;
 	/* Another turn: it was stopped, and perhaps run again, in between. */
 	if (m->plan.phase != MONITOR_STOPPED && (!order->run || order->turn != m->turn)) {
-		report_forget(m);
+		m->news.has_verdict = false;
 		stop_monitor(m);
 	}
 	m->turn = order->turn;
@@ -112,24 +111,14 @@ static void change_ratio(struct worker *w, uint16_t ratio)
 	}
 }
 
-/* Nothing of a check goes on without this process; devices are let go in good order. What else is
- * open ends with it. */
-static _Noreturn void end_in_good_order(struct worker *w)
+/* Nothing of a check goes on without this process; what else is open ends with it. If the agent has
+ * died, whoever feeds a watchdog does not say good-bye to it. */
+static _Noreturn void end(struct worker *w, bool in_good_order)
 {
-	for (uint16_t i = 0; i < w->n; i++) {
-		struct monitor *m = &w->monitors[i];
-
-		if (m->plan.phase != MONITOR_STOPPED)
-			stop_monitor(m);
-	}
-	jobs_kill(w->jobs);
-	_exit(0);
-}
-
-/* The agent has died: whoever feeds a watchdog does not say good-bye to it. */
-static _Noreturn void end_orphaned(struct worker *w)
-{
-	jobs_kill(w->jobs);
+	for (uint16_t i = 0; in_good_order && i < w->n; i++)
+		if (w->monitors[i].plan.phase != MONITOR_STOPPED)
+			stop_monitor(&w->monitors[i]);
+	jobs_kill(w);
 	_exit(0);
 }
 
@@ -139,17 +128,20 @@ static int on_orders(sd_event_source *, int fd, uint32_t events, void *userdata)
 	static struct monitor_orders orders;
 	ssize_t n;
 
-	if (events & EPOLLOUT)
-		report_room(w);
+	if (events & EPOLLOUT) {
+		w->congested = false;
+		if (sd_event_source_set_io_events(w->socket_source, EPOLLIN) < 0)
+			log_err("cannot wait for holdfastd in the monitor process");
+	}
 	n = recv(fd, &orders, sizeof orders, MSG_DONTWAIT);
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
 		return 0;
 	if (n <= 0)
-		end_orphaned(w);
+		end(w, false);
 	if (n != (ssize_t)MONITOR_ORDERS_SIZE(w->n))
 		return 0;
 	if (orders.end)
-		end_in_good_order(w);
+		end(w, true);
 	if (orders.ratio != w->ratio) /* first: no check begins with the wrong time limit */
 		change_ratio(w, orders.ratio);
 	for (uint16_t i = 0; i < w->n; i++)
@@ -203,7 +195,10 @@ static int init_monitor(struct worker *w, uint16_t index)
 	m->worker = w;
 	m->config = config;
 	m->driver = own ? &monitor_driver_resource : drivers[config->type];
-	m->index = index;
+	m->index = m->news.monitor = index;
+	m->own = calloc(1, m->driver->own_size + 1);
+	if (!m->own)
+		return -ENOMEM;
 	monitor_plan_init(&m->plan, &plan);
 	r = sd_event_add_time(w->event, &m->timer, CLOCK_BOOTTIME, UINT64_MAX, TIMER_ACCURACY_US,
 			      on_timer, m);
@@ -212,7 +207,6 @@ static int init_monitor(struct worker *w, uint16_t index)
 
 static int init(struct worker *w)
 {
-	sd_event_source *post = NULL;
 	int r = sd_event_new(&w->event);
 
 	if (r < 0)
@@ -229,7 +223,7 @@ static int init(struct worker *w)
 	if (r >= 0)
 		r = sd_event_source_set_priority(w->socket_source, ORDER_PRIORITY);
 	if (r >= 0)
-		r = sd_event_add_post(w->event, &post, report_flush, w);
+		r = sd_event_add_post(w->event, NULL, worker_report, w);
 	return r < 0 ? r : 0;
 }
 

@@ -13,6 +13,7 @@
 #include "monitor/plan.h"
 #include "include/event.h"
 #include "util/log.h"
+#include "util/why.h"
 
 #include <sys/queue.h>
 #include <systemd/sd-event.h>
@@ -30,43 +31,31 @@ struct monitor_order {
 struct monitor_orders {
 	bool end; /* in good order; the rest means nothing */
 	uint16_t ratio;
-	uint32_t asked; /* a new number asks for figures; comes back in DONE */
+	uint32_t asked; /* a new number asks for figures; comes back in `answered` */
 	struct monitor_order of[MONITOR_CHECKS_MAX]; /* monitor_count() */
 };
 #define MONITOR_ORDERS_SIZE(n) \
 	(offsetof(struct monitor_orders, of) + (size_t)(n) * sizeof(struct monitor_order))
 
-enum monitor_report_kind { MONITOR_REPORT_VERDICTS = 1, MONITOR_REPORT_STATS, MONITOR_REPORT_DONE };
-
-struct monitor_verdict {
-	uint32_t turn;
+/* What is new of one monitor. */
+struct monitor_news {
 	uint16_t monitor;
+	struct monitor_stats stats;
+	bool has_verdict; /* else the rest means nothing */
 	uint8_t status;
+	uint32_t turn;
 	char text[EVENT_TEXT_SIZE];
 };
 
-struct monitor_figures {
-	uint16_t monitor;
-	struct monitor_stats stats;
-};
-
 #define MONITOR_REPORT_MAX 16
+
 struct monitor_report {
-	uint32_t kind; /* enum monitor_report_kind */
+	uint32_t answered; /* monitor_orders.asked, in the last report with its figures; else 0 */
 	uint32_t n;
-	union {
-		struct monitor_verdict verdicts[MONITOR_REPORT_MAX];
-		struct monitor_figures figures[MONITOR_REPORT_MAX];
-		uint32_t turn;
-	};
+	struct monitor_news of[MONITOR_REPORT_MAX];
 };
 
 /* ---- the process ---- */
-
-struct icmp;
-struct net;
-struct jobs;
-struct processes;
 
 struct worker {
 	sd_event *event;
@@ -76,24 +65,21 @@ struct worker {
 	uint16_t n;		  /* monitor_count() */
 	struct monitor *monitors; /* n */
 	uint16_t ratio;
-	uint32_t asked;		/* for figures, the last time */
-	uint32_t stats_turn;	/* the same; 0: it was answered */
-	unsigned int n_pending; /* verdicts to be sent */
-	bool congested;		/* the socket is full */
-	struct jobs *jobs;
-	/* what drivers share; made when the first one needs it */
-	struct icmp *icmp;
-	struct net *net;
-	sd_event_source *net_source;
-	struct processes *processes;
-	/* lines of programs in the log */
-	struct log_ratelimit lines;
+	uint32_t asked;		    /* for figures, the last time */
+	uint32_t stats_turn;	    /* the same; 0: it was answered */
+	bool has_verdicts;	    /* some may wait to be sent */
+	bool congested;		    /* the socket is full */
+	struct log_ratelimit lines; /* of programs, in the log */
+	LIST_HEAD(children, child) children;
+	TAILQ_HEAD(queue, monitor) queue; /* wait for a child */
+	sd_event_source *queue_timer;	  /* while the queue is not empty */
 };
 
 /* What comes of a job. */
 struct job_result {
-	int32_t outcome; /* enum monitor_outcome; GOOD until said otherwise */
-	bool spent;	 /* its process is not to be used again, and ends */
+	int32_t outcome;      /* enum monitor_outcome; GOOD until said otherwise */
+	bool spent;	      /* its process is not to be used again, and ends */
+	unsigned int omitted; /* lines of its program that were not handed on */
 	union {
 		uint64_t value[3];
 		/* before it begins the first one is monitor.look */
@@ -102,7 +88,7 @@ struct job_result {
 	char text[EVENT_TEXT_SIZE];
 };
 
-/* One monitor. A driver uses `check` and `keep` only, and the functions below. */
+/* One monitor. A driver uses `own` only, and the functions below. */
 struct monitor {
 	struct worker *worker;
 	const struct monitor_config *config;
@@ -113,10 +99,8 @@ struct monitor {
 	bool failing;
 	uint32_t turn;
 	sd_event_source *timer;
-	bool pending; /* `status` and `text` wait to be sent */
-	bool unseen;  /* its figures have changed */
-	uint8_t status;
-	char text[EVENT_TEXT_SIZE];
+	struct monitor_news news;	 /* its verdict waits to be sent, if it has one */
+	bool unseen;			 /* its figures have changed */
 	char waits_for[EVENT_TEXT_SIZE]; /* said when the time limit ends the check */
 	struct child *child; /* of this check, or of an earlier one that has not ended */
 	bool child_mine;     /* of this one */
@@ -126,8 +110,7 @@ struct monitor {
 	const struct job *job;
 	struct resource_look look; /* of a resource: what the job is to do */
 	struct log_ratelimit lines;
-	void *check; /* of the check in progress, owned by the driver */
-	void *keep;  /* from one check to the next */
+	void *own; /* of the driver; zeros at first */
 };
 
 /* Work that may hang, done in another process. */
@@ -135,8 +118,9 @@ struct job {
 	/* Runs in the child. Only what the configuration says of the monitor can be used, and
 	 * nothing may be left open. */
 	void (*run)(const struct monitor *m, struct job_result *ret);
+	/* After a job that was good: else the check has ended as the job says. NULL: the check is
+	 * good. */
 	void (*done)(struct monitor *m, const struct job_result *result);
-	void (*line)(struct monitor *m, const char *line); /* of job_say_line(); may be NULL */
 	/* A process does it now: until then it may have waited for one. May be NULL. */
 	void (*begun)(struct monitor *m);
 	const char *waits_for; /* as worker_waits() */
@@ -147,9 +131,10 @@ struct monitor_driver {
 	/* Begins a check. It ends with worker_end(), perhaps at once. NULL: `job` is all of it. */
 	void (*begin)(struct monitor *m);
 	const struct job *job;
-	/* The check is over, whatever its end: lets go of `check`. NULL: nothing to do. */
+	size_t own_size; /* of monitor.own */
+	/* The check is over, whatever its end. NULL: nothing to do. */
 	void (*end)(struct monitor *m);
-	/* The monitor is stopped in good order: lets go of `keep`. NULL: nothing to do. */
+	/* The monitor is stopped in good order. NULL: nothing to do. */
 	void (*stop)(struct monitor *m);
 	bool silence_is_failure; /* no answer within the time limit is not a time-out */
 	bool works_failing;	 /* a dummy failure does not replace its check */
@@ -179,28 +164,35 @@ bool worker_checking(const struct monitor *m);
 void worker_set_timer(struct monitor *m);
 void worker_clear_check(struct monitor *m);
 
+/* Sends the news that wait; after each turn of the loop. */
+int worker_report(sd_event_source *source, void *userdata);
+/* A line that the program of a check has printed: to the log, within limits. */
+void worker_log_line(struct monitor *m, const char *line);
+
 /* For a check whose work is done in a child, once that of an earlier check has ended. */
 void worker_start_job(struct monitor *m, const struct job *job);
 void worker_leave_queue(struct monitor *m);
 /* SIGCHLD must be blocked. */
 _must_check_ int jobs_new(struct worker *w);
 /* Nothing of a check goes on: for the end of this process. */
-void jobs_kill(struct jobs *jobs);
+void jobs_kill(struct worker *w);
 /* Ends it, with its whole process group. */
 void child_end(struct child *child);
 /* kill(-pid, number). A file of its own, so that a test can have children that do not die. */
 int child_signal(pid_t pid, int number);
 /* In a job: a line for the log of the monitor. */
 void job_say_line(const char *line);
-/* In a job: "what: error". */
-void job_failed(struct job_result *result, const char *what, int error);
-/* A done() for jobs whose outcome is that of the check. */
-void job_judge(struct monitor *m, const struct job_result *result);
+/* In a job: it has failed, and why. */
+#define job_failed(result, ...) \
+	((result)->outcome = say_why((result)->text, EVENT_TEXT_SIZE, MONITOR_FAILED, __VA_ARGS__))
+/* In a job: runs a program, waits for it and hands its lines on (script.c). `ret_reason`: the rest
+ * of its last line that began with `mark`. `userdata`: the result of the job. */
+void job_run_program(struct proc_program *program, const char *mark, struct proc_end *ret,
+		     char ret_reason[static EVENT_TEXT_SIZE], void *userdata);
 
 /* A numeric address. -EINVAL. */
 struct sockaddr_storage;
-_must_check_ int worker_address(const char *host, const char *port, struct sockaddr_storage *ret,
-				socklen_t *ret_size);
+_must_check_ int worker_address(const char *host, const char *port, struct sockaddr_storage *ret);
 
 /* "connection refused": as strerror(), for the middle of a sentence. Static. */
 const char *error_words(int error);
