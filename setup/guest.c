@@ -150,35 +150,22 @@ static json_t *answer(struct guest *guest, const json_t *request)
 			 guest->why);
 }
 
-static int send_reply(struct relay *relay, json_t *reply)
-{
-	_cleanup_free_ char *text = reply ? json_dumps(reply, JSON_COMPACT) : NULL;
-
-	json_decref(reply);
-	if (!text)
-		return -ENOMEM;
-	queue_put(&relay->to_far, text, strlen(text) + 1);
-	relay_limit(relay, HELLO_US);
-	return relay_send(relay, &relay->far, &relay->to_far);
-}
-
 static int serve(struct guest *guest)
 {
 	struct relay *relay = &guest->relay;
-	struct queue *in = &relay->to_near;
-	json_t *request;
-	ssize_t n;
 	int r = 0;
 
 	while (r >= 0 && !guest->started && !guest->refused) {
+		json_auto_t *request = NULL;
+		json_t *reply;
+
 		relay_limit(relay, PATIENCE_US);
-		n = relay_line(relay, &relay->far, in, '\0');
-		if (n < 0)
-			return (int)n;
-		request = json_loadb(in->data + in->at, (size_t)n, 0, NULL);
-		queue_drop(in, (size_t)n + 1);
-		r = send_reply(relay, answer(guest, request));
-		json_decref(request);
+		r = relay_read(relay, &relay->far, &request);
+		if (r < 0)
+			return r;
+		reply = answer(guest, request);
+		relay_limit(relay, HELLO_US);
+		r = relay_write(relay, &relay->far, reply);
 	}
 	return r;
 }
@@ -225,7 +212,7 @@ static int connect_first(struct guest *guest, const char *address)
 	struct relay *relay = &guest->relay;
 	struct sockaddr_storage to;
 	uint8_t key[CHANNEL_SECRET_BYTES];
-	char code[CODE_SIZE], word[32];
+	char code[CODE_SIZE], word[32], *line = NULL;
 	int skip = 0, r;
 	ssize_t n;
 
@@ -243,18 +230,14 @@ static int connect_first(struct guest *guest, const char *address)
 		return say_why(guest->why, SETUP_WHY, relay->far.fd, "cannot connect: %s",
 			       strerror(-relay->far.fd));
 	relay_limit(relay, HELLO_US);
-	n = relay_line(relay, &relay->far, &relay->to_near, '\n');
-	if (n == 2) {
-		queue_drop(&relay->to_near, 3); /* "ok" */
+	n = relay_line(relay, &relay->far, '\n', &line);
+	if (n == 2) /* "ok" */
 		return 0;
-	}
 	if (n < 0)
 		return say_why(guest->why, SETUP_WHY, (int)n, "cannot connect: %s",
 			       strerror((int)-n));
-	relay->to_near.data[relay->to_near.at + (size_t)n] = '\0';
-	(void)sscanf(relay->to_near.data + relay->to_near.at, "error %31s %n", word, &skip);
-	return say_why(guest->why, SETUP_WHY, -EACCES, "%s",
-		       relay->to_near.data + relay->to_near.at + skip);
+	(void)sscanf(line, "error %31s %n", word, &skip);
+	return say_why(guest->why, SETUP_WHY, -EACCES, "%s", line + skip);
 }
 
 /* The channel ends with us, so it first has to hand over what was said last. */
@@ -270,8 +253,6 @@ static int run(struct guest *guest)
 	const char *address = options_value(guest->options, "address");
 	int r = machine_look(true, &guest->self, guest->why);
 
-	if (r >= 0 && (queue_new(&guest->relay.to_near) < 0 || queue_new(&guest->relay.to_far) < 0))
-		r = -ENOMEM;
 	if (r < 0)
 		return r;
 	r = connect_first(guest, address ? address : "");

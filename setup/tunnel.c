@@ -114,20 +114,12 @@ static bool give_up_rights(void)
 static void carry(struct tunnel *tunnel, const struct sockaddr_storage *to)
 {
 	struct relay *relay = &tunnel->relay;
-	int r;
+	int r = to ? connect_first(tunnel, to) : tls_accept(relay, find_key);
 
-	if (queue_new(&relay->to_near) < 0 || queue_new(&relay->to_far) < 0)
-		return;
-	if (to)
-		r = connect_first(tunnel, to);
-	else
-		r = tls_accept(relay, find_key);
-	if (r >= 0) {
-		queue_put(&relay->to_near, "ok\n", 3);
+	if (r >= 0)
 		relay_carry(relay);
-	} else if (!to) {
+	else if (!to)
 		relay_refuse(relay, "denied", "%s", relay->why);
-	}
 	end_close(&relay->far);
 }
 

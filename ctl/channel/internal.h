@@ -3,25 +3,22 @@
 #define HF_CHANNEL_INTERNAL_H
 
 /*
- * Inside the channel process. It listens, and for each connection a process of its own carries it,
- * which may wait: a Unix socket at its near end (a local client, or the local agent), TLS at its
- * far end, a bounded queue each way. dial.c and accept.c are what happens before bytes are moved.
- * ctl/site connects clusters with the same parts.
+ * The parts of the channel between nodes, of which ctl/site and setup are made, too. One process
+ * listens (the carrier), and each connection has a process of its own, which may wait (a relay): a
+ * local socket at its near end, TLS at its far end, a bounded queue each way.
  */
 
-#include "ctl/channel/line.h"
 #include "include/channel.h"
-#include "include/ctl.h"
 #include "util/log.h"
 #include "util/time.h"
 
 #include <gnutls/gnutls.h>
-#include <systemd/sd-event.h>
 
 /* ---- limits ---- */
 
 #define CHANNEL_ADDRESS_SIZE  64
 #define CHANNEL_IDENTITY_SIZE (16 + 2 * NAME_SIZE)
+#define CHANNEL_FILES_MAX     512 /* descriptors of a process */
 #define CHANNEL_QUEUE_BYTES   65536
 /* Connections of other nodes: so many in all (the agent keeps CTL_CLIENTS_ROOT slots for them),
  * of one node, and kept free for each node whatever the others do. */
@@ -44,63 +41,31 @@
 #define CHANNEL_IDLE_US	     (12 * 3600 * USEC_PER_SEC)
 #define CHANNEL_RETRY_US     (2 * USEC_PER_SEC) /* until an address is tried again to listen on */
 
-/* ---- end.c: queues ---- */
+/* ---- line.c: the few lines that are spoken before bytes are only carried; pure ---- */
 
-struct queue {
-	char *data; /* CHANNEL_QUEUE_BYTES */
-	size_t at, end;
+#define CHANNEL_LINE_MAX 512 /* with its end */
+#define CHANNEL_VERSION	 1
+
+/* For whom a connection is opened. */
+struct channel_open {
+	enum ctl_access access; /* at least to view */
+	uid_t uid;
 };
 
-_must_check_ int queue_new(struct queue *q);
-void queue_free(struct queue *q);
-/* Where `*ret_room` more bytes may be written; then queue_added(). */
-char *queue_room(struct queue *q, size_t *ret_room);
-void queue_added(struct queue *q, size_t n);
-/* Text that must fit: a line of ours into an empty queue. */
-void queue_put(struct queue *q, const char *text, size_t n);
-void queue_drop(struct queue *q, size_t n);
-static inline size_t queue_count(const struct queue *q)
-{
-	return q->end - q->at;
-}
+/* Texts of `n` bytes, without the end of the line. -EINVAL. */
 
-/* ---- end.c: one end of a connection ---- */
+/* What a local client says: the name of a node, or one of its addresses. */
+#define CHANNEL_TARGET_SIZE 64
+_must_check_ int line_parse_target(const char *text, size_t n, char ret[CHANNEL_TARGET_SIZE]);
+/* "open 1 operate 1000". -EPROTONOSUPPORT: another version. */
+_must_check_ int line_parse_open(const char *text, size_t n, struct channel_open *ret);
+/* "ok": 0; "error WORD SENTENCE", of printable characters: -EREMOTEIO. */
+_must_check_ int line_parse_answer(const char *text, size_t n);
 
-struct end {
-	int fd; /* non-blocking; -1: none */
-	gnutls_session_t tls;
-	size_t unsent; /* bytes that gnutls has taken and not sent */
-	bool eof;      /* nothing more comes from it */
-	bool deaf;     /* it takes nothing more */
-};
-
-/* >0, 0 at the end of the stream, -EAGAIN, -errno. */
-_must_check_ ssize_t end_read(struct end *end, char *buf, size_t n);
-_must_check_ ssize_t end_write(struct end *end, const char *buf, size_t n);
-/* Says goodbye, if that does not have to wait, and closes. */
-void end_close(struct end *end);
-/* Starts to connect, which is done when it can be written to. `from` may be NULL. -errno. */
-_must_check_ int end_connect(struct end *end, const struct sockaddr *from,
-			     const struct sockaddr *to, socklen_t size);
-
-/* ---- tls.c ---- */
-
-struct relay;
-
-struct tls_key {
-	char identity[CHANNEL_IDENTITY_SIZE];
-	uint8_t bytes[CHANNEL_SECRET_BYTES];
-	const char *unknown; /* what it means that the other side does not accept it */
-};
-/* The key of who says that he is `identity`, a stranger's text of `n` bytes. -ENOENT: there is
- * none, and why is in relay->why. */
-typedef int tls_find(struct relay *relay, const char *identity, size_t n,
-		     uint8_t ret[CHANNEL_SECRET_BYTES]);
-
-/* Make `relay->far` a TLS end. -EKEYREJECTED: the other side does not accept the key; -errno:
- * failed. Why is in relay->why. */
-_must_check_ int tls_connect(struct relay *relay, const struct tls_key *key);
-_must_check_ int tls_accept(struct relay *relay, tls_find *find);
+/* With the end of the line, terminated; returns the length. */
+size_t line_write_open(const struct channel_open *open, char ret[CHANNEL_LINE_MAX]);
+/* What cannot be shown, and what does not fit, is left out. */
+size_t line_write_error(const char *word, const char *sentence, char ret[CHANNEL_LINE_MAX]);
 
 /* ---- key.c: secrets and keys; pure ---- */
 
@@ -110,7 +75,7 @@ void channel_key_derive(const struct channel_secret *secret, const char *client,
 void channel_identity(const struct channel_secret *secret, const char *client, const char *server,
 		      char ret[CHANNEL_IDENTITY_SIZE]);
 
-/* ---- listen.c: who may have one more connection; pure ---- */
+/* ---- channel.c: who may have one more connection; pure ---- */
 
 _must_check_ bool slots_inbound(const uint8_t open[NODES_MAX], uint8_t n_nodes, uint8_t self,
 				uint8_t node);
@@ -121,7 +86,49 @@ struct client_counts {
 };
 _must_check_ bool slots_client(const struct client_counts *counts, const struct ctl_peer *peer);
 
-/* ---- carrier.c: a process that starts a child for each connection ---- */
+/* ---- relay.c: one connection ---- */
+
+struct queue {
+	size_t at, end;
+	char data[CHANNEL_QUEUE_BYTES];
+};
+
+/* Where `*ret_room` more bytes may be written; then queue_added(). */
+char *queue_room(struct queue *q, size_t *ret_room);
+void queue_added(struct queue *q, size_t n);
+/* Bytes that must fit. */
+void queue_put(struct queue *q, const char *text, size_t n);
+void queue_drop(struct queue *q, size_t n);
+static inline size_t queue_count(const struct queue *q)
+{
+	return q->end - q->at;
+}
+
+struct end {
+	int fd; /* negative: none */
+	gnutls_session_t tls;
+	bool unsent;	 /* gnutls has taken bytes and not sent them */
+	bool eof;	 /* nothing more comes from it */
+	bool deaf;	 /* it takes nothing more */
+	struct queue in; /* what has come from it */
+};
+
+/* >0, 0 at the end of the stream, -EAGAIN, -errno. */
+_must_check_ ssize_t end_read(struct end *end, char *buf, size_t n);
+/* Move bytes into `end->in`, or out of a queue, without waiting. 1: some, or the end of the stream;
+ * 0: none now; -errno. */
+int end_fill(struct end *end);
+int end_flush(struct end *end, struct queue *queue);
+/* Says goodbye, if that does not have to wait, and closes. */
+void end_close(struct end *end);
+/* A socket that starts to connect, which is done when it can be written to. `from` may be NULL.
+ * -errno. */
+_must_check_ int end_connect(const void *from, const void *to, socklen_t size);
+/* Limits the size of segments, of a socket that does not listen or connect yet. */
+void tcp_keep_small(int fd);
+/* Makes the kernel end a TCP connection whose other side is silent. */
+_must_check_ int tcp_keep_alive(int fd);
+void channel_address_text(const struct sockaddr_storage *address, char ret[CHANNEL_ADDRESS_SIZE]);
 
 enum relay_kind { RELAY_DIAL, RELAY_ACCEPT };
 enum place_state { PLACE_FREE, PLACE_BEGINS, PLACE_KNOWN, PLACE_ENDS };
@@ -142,6 +149,67 @@ struct place {
 	} carried;
 };
 
+struct relay;
+/* The key of who says that he is `identity`, a stranger's text of `n` bytes. -ENOENT: there is
+ * none, and why is in relay->why. */
+typedef int tls_find(struct relay *relay, const char *identity, size_t n,
+		     uint8_t ret[CHANNEL_SECRET_BYTES]);
+
+struct relay {
+	union { /* whose process it is, as it was when this one began */
+		const struct carrier *carrier;
+		const struct channel *channel;
+		const struct sites *sites; /* ctl/site */
+	};
+	struct place *place;
+	ha_time until;		      /* what it does now has to be done by then */
+	struct channel_open open;     /* whom the connection is for */
+	const char *origin;	      /* the node of that user */
+	tls_find *find_key;	      /* accept */
+	char why[128];		      /* what failed now */
+	char tried[CHANNEL_LINE_MAX]; /* dial: what failed, address by address */
+	struct end near, far;
+};
+
+/* What the functions below do must be done within `us` from now, all together. */
+void relay_limit(struct relay *relay, uint64_t us);
+/* Until `end` can be read or written: POLLIN, POLLOUT. -ETIMEDOUT, -errno. */
+_must_check_ int relay_wait(const struct relay *relay, const struct end *end, short events);
+/* Connects relay->far by TCP; `from` may be NULL. -errno: why is in relay->why. */
+_must_check_ int relay_connect(struct relay *relay, const struct sockaddr_storage *from,
+			       const struct sockaddr_storage *to);
+/* That address leads nowhere: closes relay->far, and adds `what` and why to relay->tried. */
+void relay_give_up(struct relay *relay, const char *what);
+int relay_send(struct relay *relay, struct end *end, const char *data, size_t n);
+/* The length of the next line of `end`. *ret has a NUL for its `mark`, and is valid until more is
+ * read. -ECONNRESET: none comes any more; -EMSGSIZE; -ETIMEDOUT; -errno. */
+_must_check_ ssize_t relay_line(struct relay *relay, struct end *end, char mark, char **ret);
+/* Tells the far end what the connection is for; its answer as by relay_line(). */
+_must_check_ ssize_t relay_ask(struct relay *relay, const char *line, char **ret);
+/* Messages of Varlink. The first takes `message` over. *ret is NULL if it is no JSON. */
+_must_check_ int relay_write(struct relay *relay, struct end *end, json_t *message);
+_must_check_ int relay_read(struct relay *relay, struct end *end, json_t **ret);
+/* Tells who asked why there is no connection. */
+void relay_refuse(struct relay *relay, const char *word, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
+/* Tells who asked that there is one, then carries bytes until one side ends. */
+void relay_carry(struct relay *relay);
+
+/* ---- tls.c ---- */
+
+struct tls_key {
+	char identity[CHANNEL_IDENTITY_SIZE];
+	uint8_t bytes[CHANNEL_SECRET_BYTES];
+	const char *unknown; /* what it means that the other side does not accept it */
+};
+
+/* Make `relay->far` a TLS end. -EKEYREJECTED: the other side does not accept the key; -errno:
+ * failed. Why is in relay->why. */
+_must_check_ int tls_connect(struct relay *relay, const struct tls_key *key);
+_must_check_ int tls_accept(struct relay *relay, tls_find *find);
+
+/* ---- carrier.c: the process that listens, and starts a child for each connection ---- */
+
 #define CHANNEL_PLACES \
 	(CHANNEL_CLIENTS_MAX + CHANNEL_INBOUND_MAX + NODES_MAX * CHANNEL_HANDSHAKES_MAX)
 struct shared {
@@ -149,38 +217,56 @@ struct shared {
 	struct log_ratelimit strangers, members, locals;
 };
 
-/* What only the listening process knows of a child. */
-struct child {
-	struct carrier *carrier;
-	pid_t pid; /* 0: none */
-	enum relay_kind kind;
-	int door; /* by which it asks for a connection with the agent; 0: closed */
-	sd_event_source *asked;
+/* A socket that is listened on. One of TCP is opened again while something is in its way. */
+#define CARRIER_PORTS 65
+struct port {
+	/* Takes `fd` over. -errno: nothing can be accepted for a while. NULL: an unused port. */
+	int (*accepted)(struct carrier *carrier, size_t port, int fd,
+			const struct sockaddr_storage *from);
+	struct sockaddr_storage address; /* with the port; of family AF_UNIX: `fd` stays open */
+	char place[64];			 /* what is in its way there: " (link 1)" */
+	char harm[96];			 /* "other nodes cannot send commands by link 1" */
+	int fd;				 /* 0: closed */
+	bool said;			 /* that it cannot be opened */
+	ha_time rests_until;
 };
 
 struct carrier {
 	const char *label;	  /* before its lines in the log */
 	const char *agent_socket; /* of this node */
 	const char *name;	  /* of this node, or cluster: what others call it */
-	struct shared *shared;
+	/* New settings are in `news`, whose first four bytes say `news_size`. -EBADMSG: they are
+	 * not valid; -ESTALE: they need a new process; -errno. */
+	int (*take_news)(struct carrier *carrier);
+	void *news;
+	size_t news_size;
+	/* The others may be NULL. Called when `look_at` is reached, which it moves on. */
+	void (*look)(struct carrier *carrier, ha_time now);
+	ha_time look_at;
+	/* The process of `place` has ended, which is free afterwards. */
 	void (*gone)(struct carrier *carrier, const struct place *place);
-	/* The children of this channel are nobody (carrier.c), and may speak to the agent with this
-	 * origin; NULL: they keep the user of their parent. */
+	/* The children are nobody, and may speak to the agent with this origin; NULL: they keep the
+	 * user of their parent. */
 	bool (*vouches)(enum relay_kind kind, const char *origin);
-	struct child child[CHANNEL_PLACES];
-	sd_event *event;
-	sd_event_source *ended;
+
+	struct port port[CARRIER_PORTS];
+	struct shared *shared;
+	struct child {	   /* what only the listening process knows of a place */
+		pid_t pid; /* 0: none */
+		enum relay_kind kind;
+		int door; /* by which it asks for a connection with the agent; 0: closed */
+	} child[CHANNEL_PLACES];
 };
 
-/* The whole program `name`, which holdfastd starts: gives up privileges, but for the capabilities
- * `kept`, then `run`. */
-int carrier_main(int argc, const char *name, uint64_t kept, int (*run)(int settings_fd));
-/* carrier->gone may be NULL: the process of `place` has ended, which is free afterwards. */
-_must_check_ int carrier_open(struct carrier *carrier);
-void carrier_close(struct carrier *carrier);
-/* Settings of `size` bytes, of which the first four say the same. 1: there are some; 0: none has
- * come; -ECONNRESET: the agent has gone; -EBADMSG: it is of another build. */
-_must_check_ int carrier_settings(int fd, void *ret, size_t size);
+/* Serves until the agent ends. The exit code. */
+int carrier_run(struct carrier *carrier, int settings_fd);
+/* Closes a port of TCP; from now on it is `next`. */
+void carrier_listen(struct carrier *carrier, size_t port, const struct port *next);
+/* Whether a member of settings has its end. */
+bool is_text(const char *s, size_t size);
+/* One line about a stranger, a member, or a local client, unless there were too many. */
+void channel_say(struct log_ratelimit *limit, enum log_level level, const char *format, ...)
+	__attribute__((format(printf, 3, 4)));
 
 /* Starts a process that carries out `run` for `fd`, which it takes over; -1: there is none yet.
  * `about`: kind, node, peer, address. -errno. */
@@ -192,115 +278,14 @@ _must_check_ int relay_start(struct carrier *carrier, int fd, const struct place
 void relay_limit_begun(struct carrier *carrier, const struct place *about);
 /* Ends the process of this place. */
 void relay_end(struct carrier *carrier, struct place *place);
-
-/* ---- tcp.c: a port that is listened on; opened again while something is in its way ---- */
-
-struct tcp_port {
-	/* set by the owner of the port */
-	struct carrier *carrier;
-	struct sockaddr_storage address; /* with the port */
-	char place[64];			 /* what is in its way there: " (link 1)" */
-	char harm[96];			 /* "other nodes cannot send commands by link 1" */
-	/* Takes `fd` over. -errno: nothing can be accepted for a while. */
-	int (*accepted)(struct tcp_port *port, int fd, const struct sockaddr_storage *from);
-
-	int fd; /* -1: closed */
-	bool said;
-	sd_event_source *io, *retry;
-};
-
-_must_check_ int tcp_open(struct tcp_port *port);
-/* Limits the size of segments, of a socket that does not listen or connect yet. */
-void tcp_keep_small(int fd);
-void tcp_close(struct tcp_port *port);
-
-/* ---- relay.c: one connection ---- */
-
-struct relay {
-	union { /* whose process it is, as it was when this one began */
-		const struct carrier *carrier;
-		const struct channel *channel;
-		const struct sites *sites; /* ctl/site */
-	};
-	struct place *place;
-	struct end near, far;
-	struct queue to_near, to_far;
-	ha_time until;		      /* what it does now has to be done by then */
-	uint8_t path;		      /* link that is tried, or was used */
-	uint8_t secret;		      /* index of the secret that is tried */
-	struct channel_open open;     /* whom the connection is for */
-	const char *origin;	      /* the node of that user */
-	int door;		      /* 0: it can reach the agent itself */
-	tls_find *find_key;	      /* accept */
-	char why[128];		      /* what failed now */
-	char tried[CHANNEL_LINE_MAX]; /* dial: what failed, path by path */
-};
-
-/* What the functions below do must be done within `us` from now, all together. */
-void relay_limit(struct relay *relay, uint64_t us);
-/* Until `end` can be read or written: POLLIN, POLLOUT. -ETIMEDOUT, -errno. */
-_must_check_ int relay_wait(const struct relay *relay, const struct end *end, short events);
-/* Connects relay->far by TCP; `from` may be NULL. -errno: why is in relay->why. */
-_must_check_ int relay_connect(struct relay *relay, const struct sockaddr_storage *from,
-			       const struct sockaddr_storage *to);
-/* The next line of what comes from `end`, which stays in `queue`: its length without the mark at
- * its end. -ECONNRESET: none comes any more; -EMSGSIZE; -ETIMEDOUT; -errno. */
-_must_check_ ssize_t relay_line(struct relay *relay, struct end *end, struct queue *queue,
-				char mark);
-/* Sends all of `queue`. */
-int relay_send(struct relay *relay, struct end *end, struct queue *queue);
 /* Connects `end` with the agent of this node, with no more than the right of `relay->open`. Returns
- * whether bytes can be carried; else who asked was told. */
+ * whether it is connected; else who asked was told. */
 _must_check_ bool relay_agent(struct relay *relay, struct end *end);
-/* The message by which a connection with the agent has no more than that right. NULL: no memory. */
-char *relay_lower(const struct channel_open *open, const char *origin);
-/* Moves bytes between an end and a queue, without waiting. 1: some, or the end; 0: none now;
- * -errno. */
-int relay_fill(struct end *end, struct queue *queue);
-int relay_flush(struct end *end, struct queue *queue);
-/* Carries bytes until one side ends. */
-void relay_carry(struct relay *relay);
-/* Tells who asked why there is no connection. */
-void relay_refuse(struct relay *relay, const char *word, const char *format, ...)
-	__attribute__((format(printf, 3, 4)));
 
-/* ---- carrier.c: processes that every host can reach ---- */
+/* ---- start.c ---- */
 
-/* In the child: a connection with the agent, for relay->origin, whose first answer is that of
- * Lower. -errno. */
-_must_check_ int door_ask(const struct relay *relay);
-
-/* ---- dial.c, accept.c ---- */
-
-relay_run relay_dial, relay_accept;
-
-/* ---- listen.c ---- */
-
-_must_check_ int listen_start(struct channel *channel);
-void listen_stop(struct channel *channel);
-
-/* ---- channel.c ---- */
-
-struct channel {
-	struct carrier carrier;
-	struct channel_settings settings;
-	bool has_settings;
-	struct ctl_groups groups;
-	struct ctl_listener clients;
-	sd_event_source *clients_io, *settings_io, *retry;
-	struct tcp_port port[LINKS_MAX];
-};
-
-/* ---- nodes.c ---- */
-
-void channel_address_text(const struct sockaddr_storage *address, char ret[CHANNEL_ADDRESS_SIZE]);
-/* Makes the kernel end a TCP connection whose other side is silent. */
-_must_check_ int channel_keep_alive(int fd);
-const char *channel_name(const struct channel *channel, uint8_t node);
-/* Index of the node with this name or address, or -ENOENT. */
-_must_check_ int channel_find(const struct channel *channel, const char *target);
-/* One line about a stranger, a member, or a local client, unless there were too many. */
-void channel_say(struct log_ratelimit *limit, enum log_level level, const char *format, ...)
-	__attribute__((format(printf, 3, 4)));
+/* The whole program `name`, which holdfastd starts: gives up privileges, but for the capabilities
+ * `kept`, then `run`. */
+int carrier_main(int argc, const char *name, uint64_t kept, int (*run)(int settings_fd));
 
 #endif

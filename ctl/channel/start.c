@@ -14,12 +14,11 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 
-#define DESCRIPTORS_MAX 512
-#define NICENESS	5
+#define NICENESS 5
 
 static int harden(uint64_t kept)
 {
-	const struct rlimit no_core = {0}, files = {DESCRIPTORS_MAX, DESCRIPTORS_MAX};
+	const struct rlimit no_core = {0}, files = {CHANNEL_FILES_MAX, CHANNEL_FILES_MAX};
 	int r;
 
 	if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || prctl(PR_SET_DUMPABLE, 0) < 0 ||

@@ -153,7 +153,8 @@ static int shake_hands(struct relay *relay, const struct tls_key *key)
 	return code < 0 ? -EPROTO : 0;
 }
 
-static int handshake(struct relay *relay, const struct tls_key *key)
+/* Without a key: for tls_accept(). */
+int tls_connect(struct relay *relay, const struct tls_key *key)
 {
 	int r;
 
@@ -172,13 +173,8 @@ static int handshake(struct relay *relay, const struct tls_key *key)
 	return r < 0 && key && strcmp(relay->why, key->unknown) == 0 ? -EKEYREJECTED : r;
 }
 
-int tls_connect(struct relay *relay, const struct tls_key *key)
-{
-	return handshake(relay, key);
-}
-
 int tls_accept(struct relay *relay, tls_find *find)
 {
 	relay->find_key = find;
-	return handshake(relay, NULL);
+	return tls_connect(relay, NULL);
 }

@@ -16,8 +16,6 @@
 
 #include <errno.h>
 #include <poll.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/mman.h>
 
 #define FRAME_MAX  16384 /* bytes of data; with its head about a record of TLS */
@@ -41,8 +39,9 @@ struct carry {
 		bool waits;
 	} mark;
 	ha_time news_at;
-	/* from there */
-	struct queue frames;
+	struct queue to_far;
+	/* from there: frames wait in relay->far.in */
+	struct queue to_near;
 	uint8_t kind;
 	size_t left;		 /* of the data of a frame that has begun */
 	uint64_t taken, written; /* bytes for DRBD here: read from the link, and there in all */
@@ -95,7 +94,7 @@ static void put_numbers(struct queue *out, enum frame_kind kind, uint64_t a, uin
 
 static void put_mark(struct carry *c)
 {
-	put_numbers(&c->relay->to_far, FRAME_MARK, c->mark.at, c->mark.wall_us);
+	put_numbers(&c->to_far, FRAME_MARK, c->mark.at, c->mark.wall_us);
 	c->mark.waits = false;
 }
 
@@ -104,7 +103,7 @@ static void put_news(struct carry *c, ha_time now)
 {
 	c->news_at = ha_time_add(now, NEWS_US);
 	if (c->in > c->out) {
-		put_numbers(&c->relay->to_far, FRAME_NEWS, c->in, 0);
+		put_numbers(&c->to_far, FRAME_NEWS, c->in, 0);
 		return;
 	}
 	c->mark.at = c->in;
@@ -115,7 +114,7 @@ static void put_news(struct carry *c, ha_time now)
 /* Only into an empty queue, so that nothing waits long behind what is in it. */
 static void put_frames(struct carry *c, ha_time now)
 {
-	struct queue *out = &c->relay->to_far;
+	struct queue *out = &c->to_far;
 
 	if (queue_count(out) > 0)
 		return;
@@ -148,7 +147,7 @@ static int read_numbers(struct carry *c, const char *data)
 {
 	struct place *place = c->relay->place;
 	struct codec codec = codec_reader(data, 16);
-	uint64_t a, b;
+	uint64_t a = 0, b = 0;
 
 	codec_u64(&codec, &a);
 	codec_u64(&codec, &b);
@@ -164,7 +163,7 @@ static int read_numbers(struct carry *c, const char *data)
 /* From frames to what DRBD gets. 1: some; 0: none now; -EPROTO. */
 static int unpack(struct carry *c)
 {
-	struct queue *in = &c->frames, *out = &c->relay->to_near;
+	struct queue *in = &c->relay->far.in, *out = &c->to_near;
 	const uint8_t *head = (const uint8_t *)in->data + in->at;
 	size_t room, n = queue_count(in);
 	int r;
@@ -215,11 +214,11 @@ static int move(struct carry *c)
 	if (taken < 0)
 		return taken;
 	put_frames(c, clock_boot());
-	sent = relay_flush(&relay->far, &relay->to_far);
-	got = relay_fill(&relay->far, &c->frames);
+	sent = end_flush(&relay->far, &c->to_far);
+	got = end_fill(&relay->far);
 	while (r > 0)
 		r = unpack(c);
-	given = relay_flush(&relay->near, &relay->to_near);
+	given = end_flush(&relay->near, &c->to_near);
 	if (r < 0 || sent < 0 || got < 0 || given < 0 || relay->far.eof)
 		return -ECONNRESET;
 	return taken || sent || got || given;
@@ -227,16 +226,16 @@ static int move(struct carry *c)
 
 static void wait_for_more(const struct carry *c)
 {
-	const struct relay *relay = c->relay;
+	struct relay *relay = c->relay;
 	size_t room;
 	struct pollfd p[] = {{.fd = relay->near.fd, .events = POLLIN}, {.fd = relay->far.fd}};
 
-	(void)queue_room((struct queue *)(uintptr_t)&c->frames, &room);
-	if (queue_count(&relay->to_near) > 0)
+	(void)queue_room(&relay->far.in, &room);
+	if (queue_count(&c->to_near) > 0)
 		p[0].events |= POLLOUT;
 	if (room > 0)
 		p[1].events |= POLLIN;
-	if (queue_count(&relay->to_far) > 0)
+	if (queue_count(&c->to_far) > 0)
 		p[1].events |= POLLOUT;
 	(void)poll(p, 2, ha_time_poll_ms(c->news_at, clock_boot()));
 }
@@ -244,32 +243,13 @@ static void wait_for_more(const struct carry *c)
 void carry(struct relay *relay)
 {
 	struct carry c = {.relay = relay, .size = (size_t)relay->sites->settings.buffer_mib << 20};
-	int r = queue_new(&c.frames);
 
 	relay->place->carries = true;
 	c.buffer = mmap(NULL, c.size, PROT_READ | PROT_WRITE,
 			MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-	if (r < 0 || c.buffer == MAP_FAILED)
-		return;
-	/* what the other side sent with its answer */
-	queue_put(&c.frames, relay->to_near.data + relay->to_near.at, queue_count(&relay->to_near));
-	queue_drop(&relay->to_near, queue_count(&relay->to_near));
-	while (r >= 0) {
+	for (int r = 0; c.buffer != MAP_FAILED && r >= 0;) {
 		r = move(&c);
 		if (r == 0)
 			wait_for_more(&c);
 	}
-	(void)munmap(c.buffer, c.size);
-	queue_free(&c.frames);
-}
-
-void site_carry(struct relay *relay)
-{
-	const struct site_settings *s = &relay->sites->settings;
-	const struct site_volume *volume = &s->volume[relay->place->volume - 1];
-	char line[CHANNEL_LINE_MAX];
-
-	(void)snprintf(line, sizeof line, SITE_CARRY "%s\n", volume->uuid);
-	if (site_reach(relay, &s->site[volume->site], line) >= 0)
-		carry(relay);
 }

@@ -20,15 +20,11 @@
 /* ---- site.c ---- */
 
 struct sites {
-	struct carrier carrier;
-	struct site_settings settings;
-	bool has_settings;
-	int settings_fd; /* the way back, too */
-	sd_event_source *settings_io, *look;
-	struct tcp_port port;
-	ha_time talk_at[SITES_MAX + 1];		  /* the next try, by site */
-	ha_time pair_at[SITE_VOLUMES_MAX];	  /* likewise, by volume */
-	struct tcp_port volume[SITE_VOLUMES_MAX]; /* where DRBD connects to */
+	struct carrier carrier; /* its ports: by volume where DRBD connects to, then SITES_PORT */
+	struct site_settings settings, news;
+	int settings_fd;		   /* the way back, too */
+	ha_time talk_at[SITES_MAX + 1];	   /* the next try, by site */
+	ha_time pair_at[SITE_VOLUMES_MAX]; /* likewise, by volume */
 	struct {
 		ha_time until; /* it is not connected before */
 		uint64_t pause_us;
@@ -44,23 +40,11 @@ void link_offer(const struct site_link *site, struct tls_key *ret);
 _must_check_ int link_find(const struct site_settings *settings, const char *identity, size_t n,
 			   uint8_t ret_key[SITE_SECRET_BYTES], bool *ret_first);
 
-/* ---- dial.c ---- */
+/* ---- connection.c, carry.c: the process of a connection ---- */
 
-/* What a connection is for, as its first line says. */
-#define SITE_TALK  "talk\n"
-#define SITE_PAIR  "pair "  /* and its uuid: with the node that has that volume */
-#define SITE_CARRY "carry " /* likewise: data of DRBD */
-
-/* Connects relay->far with the other site. -EKEYREJECTED: it answers, but does not know our key;
- * -errno. Why is in relay->tried. */
-_must_check_ int site_reach(struct relay *relay, const struct site_link *site, const char *line);
-
-/* ---- accept.c, talk.c, carry.c: the process of a connection ---- */
-
-relay_run site_accept, site_talk;
+/* Another site has come; we tell one what our agent says; DRBD has connected to us. */
+relay_run site_accept, site_talk, site_carry;
 struct sockaddr_in site_loopback(const struct site_volume *volume, uint16_t port);
-/* DRBD has connected to us: the connection goes on to the other site. */
-relay_run site_carry;
 /* Both ends are there: carries the data of DRBD until one of them ends, or the buffer is full. */
 void carry(struct relay *relay);
 

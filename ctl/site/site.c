@@ -4,15 +4,15 @@
 #include "ctl/site/internal.h"
 
 #include "util/clock.h"
-#include "util/log.h"
 #include "util/parse.h"
 #include "util/port.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <string.h>
-#include <sys/epoll.h>
-#include <sys/socket.h>
+
+#define SITES_PORT SITE_VOLUMES_MAX
+_Static_assert(SITES_PORT < CARRIER_PORTS, "a port for each volume, and one more");
 
 /* ---- connections ---- */
 
@@ -30,13 +30,13 @@ static bool vouches(enum relay_kind kind, const char *origin)
 	return false;
 }
 
-static int accept_site(struct tcp_port *port, int fd, const struct sockaddr_storage *from)
+static int accept_site(struct carrier *carrier, size_t, int fd, const struct sockaddr_storage *from)
 {
 	struct place about = {.kind = RELAY_ACCEPT, .node = NODE_NONE};
 
 	channel_address_text(from, about.address);
-	relay_limit_begun(port->carrier, &about);
-	return relay_start(port->carrier, fd, &about, site_accept);
+	relay_limit_begun(carrier, &about);
+	return relay_start(carrier, fd, &about, site_accept);
 }
 
 /* `volume`: from 1; 0: about the site itself. */
@@ -70,17 +70,16 @@ static void talk_to(struct sites *sites, uint8_t site, uint8_t volume, ha_time n
 /* ---- volumes ---- */
 
 /* DRBD tries again by itself, every few seconds. */
-static int accept_drbd(struct tcp_port *port, int fd, const struct sockaddr_storage *)
+static int accept_drbd(struct carrier *carrier, size_t i, int fd, const struct sockaddr_storage *)
 {
-	struct sites *sites = (struct sites *)port->carrier;
-	size_t i = (size_t)(port - sites->volume);
+	struct sites *sites = (struct sites *)carrier;
 	const struct place about = {.kind = RELAY_DIAL,
 				    .node = sites->settings.volume[i].site,
 				    .volume = (uint8_t)(i + 1),
 				    .carries = true};
 
 	if (ha_time_reached(sites->slow[i].until, clock_boot()))
-		return relay_start(port->carrier, fd, &about, site_carry);
+		return relay_start(carrier, fd, &about, site_carry);
 	(void)close(fd);
 	return 0;
 }
@@ -133,47 +132,29 @@ static void on_gone(struct carrier *carrier, const struct place *p)
 	sites->slow[p->volume - 1].until = ha_time_add(now, *pause);
 }
 
-struct sockaddr_in site_loopback(const struct site_volume *volume, uint16_t port)
+static void open_volume(struct sites *sites, uint8_t i, const struct site_volume *volume)
 {
-	return (struct sockaddr_in){.sin_family = AF_INET,
-				    .sin_addr.s_addr = htonl(volume->loopback),
-				    .sin_port = htons(port)};
-}
+	struct port port = {.accepted = volume->id ? accept_drbd : NULL,
+			    .harm = "a volume is not copied to another site"};
 
-static int open_volume(struct sites *sites, uint8_t i)
-{
-	const struct site_volume *volume = &sites->settings.volume[i];
-	struct sockaddr_storage address = {0};
-
-	tcp_close(&sites->volume[i]);
 	sites->slow[i].pause_us = 0;
 	sites->slow[i].until = sites->pair_at[i] = HA_TIME_ZERO;
-	if (!volume->id)
-		return 0;
-	if (volume->carrier < IPPORT_RESERVED && !port_needs_root(volume->carrier)) {
+	if (volume->id && volume->carrier < IPPORT_RESERVED && !port_needs_root(volume->carrier)) {
 		log_err("site: every user of this node could read and change what is copied to "
 			"another site, so nothing is copied there. Set "
 			"net.ipv4.ip_unprivileged_port_start above %u, then restart holdfastd",
 			volume->carrier);
-		return 0;
+		port.accepted = NULL;
 	}
-	*(struct sockaddr_in *)&address = site_loopback(volume, volume->carrier);
-	sites->volume[i] = (struct tcp_port){
-		.carrier = &sites->carrier,
-		.address = address,
-		.accepted = accept_drbd,
-		.harm = "a volume is not copied to another site",
-	};
-	return tcp_open(&sites->volume[i]);
+	*(struct sockaddr_in *)&port.address = site_loopback(volume, volume->carrier);
+	carrier_listen(&sites->carrier, i, &port);
 }
 
 /* ---- time ---- */
 
-static int on_look(sd_event_source *source, uint64_t, void *userdata)
+static void look(struct carrier *carrier, ha_time now)
 {
-	struct sites *sites = userdata;
-	ha_time now = clock_boot();
-	int r;
+	struct sites *sites = (struct sites *)carrier;
 
 	for (uint8_t i = 0; i < sites->settings.n; i++)
 		talk_to(sites, i, 0, now);
@@ -183,8 +164,7 @@ static int on_look(sd_event_source *source, uint64_t, void *userdata)
 		talk_to(sites, sites->settings.volume[i].site, (uint8_t)(i + 1), now);
 		tell(sites, (uint8_t)(i + 1), false);
 	}
-	r = sd_event_source_set_time_relative(source, SITE_LOOK_US);
-	return r < 0 ? r : sd_event_source_set_enabled(source, SD_EVENT_ONESHOT);
+	carrier->look_at = ha_time_add(now, SITE_LOOK_US);
 }
 
 static bool same_site(const struct site_link *a, const struct site_link *b)
@@ -227,11 +207,6 @@ static void end_former(struct sites *sites, const struct site_settings *now)
 
 /* ---- settings ---- */
 
-static bool is_text(const char *s, size_t size)
-{
-	return memchr(s, '\0', size) != NULL;
-}
-
 static bool settings_valid(const struct site_settings *s)
 {
 	bool ok = s->n <= SITES_MAX + 1 && s->buffer_mib > 0 && is_text(s->cluster, NAME_SIZE) &&
@@ -247,98 +222,43 @@ static bool settings_valid(const struct site_settings *s)
 	return ok;
 }
 
-static int open_port(struct sites *sites)
+static int take_settings(struct carrier *carrier)
 {
-	tcp_close(&sites->port);
-	sites->port = (struct tcp_port){
-		.carrier = &sites->carrier,
-		.address = sites->settings.address,
-		.accepted = accept_site,
-		.harm = "other sites cannot reach this node",
-	};
-	return tcp_open(&sites->port);
-}
+	struct sites *sites = (struct sites *)carrier;
+	const struct site_settings *s = &sites->news;
+	const struct port port = {.accepted = accept_site,
+				  .address = s->address,
+				  .harm = "other sites cannot reach this node"};
+	bool first = !carrier->port[SITES_PORT].accepted;
 
-static int start(struct sites *sites)
-{
-	int r = sd_event_add_time_relative(sites->carrier.event, &sites->look, CLOCK_BOOTTIME, 0, 0,
-					   on_look, sites);
-
-	return r < 0 ? r : open_port(sites);
-}
-
-static int take_settings(struct sites *sites, const struct site_settings *s)
-{
-	bool first = !sites->has_settings, same[SITE_VOLUMES_MAX];
-	bool moved = memcmp(&s->address, &sites->settings.address, sizeof s->address) != 0;
-	int r = 0;
-
+	if (!settings_valid(s))
+		return -EBADMSG;
 	end_former(sites, s);
-	for (uint8_t i = 0; i < SITE_VOLUMES_MAX; i++)
-		same[i] = same_volume(&s->volume[i], &sites->settings.volume[i]);
-	sites->settings = *s;
-	sites->has_settings = true;
 	if (first)
-		r = start(sites);
-	else if (moved)
-		r = open_port(sites);
-	for (uint8_t i = 0; r >= 0 && i < SITE_VOLUMES_MAX; i++)
-		if (!same[i])
-			r = open_volume(sites, i);
-	return r;
-}
-
-static int on_settings(sd_event_source *, int fd, uint32_t, void *userdata)
-{
-	struct sites *sites = userdata;
-	struct site_settings s;
-	int r = carrier_settings(fd, &s, sizeof s);
-
-	if (r == -ECONNRESET) /* the agent has ended */
-		return sd_event_exit(sites->carrier.event, 0);
-	if (r > 0)
-		r = settings_valid(&s) ? take_settings(sites, &s) : -EBADMSG;
-	explicit_bzero(&s, sizeof s);
-	if (r == -EBADMSG)
-		log_err("site: holdfastd has another version, or sent something invalid");
-	return r < 0 ? sd_event_exit(sites->carrier.event, 1) : 0;
-}
-
-/* ---- life cycle ---- */
-
-static void sites_free(struct sites *sites)
-{
-	tcp_close(&sites->port);
+		carrier->look_at = HA_TIME_ZERO;
+	if (first || memcmp(&s->address, &sites->settings.address, sizeof s->address) != 0)
+		carrier_listen(carrier, SITES_PORT, &port);
 	for (uint8_t i = 0; i < SITE_VOLUMES_MAX; i++)
-		tcp_close(&sites->volume[i]);
-	sites->look = sd_event_source_disable_unref(sites->look);
-	sites->settings_io = sd_event_source_disable_unref(sites->settings_io);
-	carrier_close(&sites->carrier);
-	explicit_bzero(&sites->settings, sizeof sites->settings);
-	free(sites);
+		if (!same_volume(&s->volume[i], &sites->settings.volume[i]))
+			open_volume(sites, i, &s->volume[i]);
+	sites->settings = *s;
+	return 0;
 }
 
 int site_run(int settings_fd)
 {
-	struct sites *sites = calloc(1, sizeof *sites);
-	int r;
-
-	if (!sites)
-		return 1;
-	sites->carrier = (struct carrier){.label = "site",
-					  .agent_socket = sites->settings.agent_socket,
-					  .name = sites->settings.cluster,
+	struct sites sites = {.carrier = {.label = "site",
+					  .agent_socket = sites.settings.agent_socket,
+					  .name = sites.settings.cluster,
+					  .take_news = take_settings,
+					  .news = &sites.news,
+					  .news_size = sizeof sites.news,
+					  .look = look,
 					  .gone = on_gone,
-					  .vouches = vouches};
-	sites->settings_fd = settings_fd;
-	r = carrier_open(&sites->carrier);
-	if (r >= 0)
-		r = sd_event_add_io(sites->carrier.event, &sites->settings_io, settings_fd, EPOLLIN,
-				    on_settings, sites);
-	if (r >= 0)
-		r = sd_event_loop(sites->carrier.event);
-	if (r < 0)
-		log_err("site: cannot continue: %s", strerror(-r));
-	sites_free(sites);
-	return r < 0 ? 1 : r;
+					  .vouches = vouches},
+			      .settings_fd = settings_fd};
+	int code = carrier_run(&sites.carrier, settings_fd);
+
+	explicit_bzero(&sites.settings, sizeof sites.settings);
+	return code;
 }

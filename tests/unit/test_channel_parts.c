@@ -170,11 +170,10 @@ TEST(client_slots)
 /* Bytes come out as they went in, whatever the pieces, and never more than its size. */
 TEST(queue)
 {
-	struct queue q;
+	struct queue q = {0};
 	uint8_t in = 0, out = 0;
 	size_t room, total = 0;
 
-	assert_int_equal(queue_new(&q), 0);
 	for (unsigned int i = 0; total < 4 * CHANNEL_QUEUE_BYTES; i++) {
 		char *to = queue_room(&q, &room);
 		size_t n = room < 777 * (i % 7 + 1) ? room : 777 * (i % 7 + 1);
@@ -189,5 +188,4 @@ TEST(queue)
 		queue_drop(&q, n);
 		total += n;
 	}
-	queue_free(&q);
 }

@@ -29,8 +29,7 @@ static pid_t start(struct place *place, int *ret_drbd, int *ret_site)
 		relay.near.fd = near[1];
 		relay.far.fd = far[1];
 		if (close(near[0]) == 0 && fcntl(near[1], F_SETFL, O_NONBLOCK) == 0 &&
-		    fcntl(far[1], F_SETFL, O_NONBLOCK) == 0 && queue_new(&relay.to_near) == 0 &&
-		    queue_new(&relay.to_far) == 0)
+		    fcntl(far[1], F_SETFL, O_NONBLOCK) == 0)
 			carry(&relay);
 		_exit(0);
 	}
