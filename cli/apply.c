@@ -32,28 +32,24 @@ static unsigned int bad_line(const char *text, size_t n)
 	return 0;
 }
 
-enum cli_exit config_read_file(struct cli *cli, const char *path, char **ret, size_t *ret_n)
+static char *read_file(struct cli *cli, const char *path)
 {
 	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-	_cleanup_free_ char *text = NULL;
-	unsigned int line;
+	char *text = NULL;
 	size_t n = 0;
 	int r = fd < 0 ? -errno : file_read_all(fd, CONFIG_TEXT_MAX + 1, &text, &n);
 
 	if (r >= 0 && n > CONFIG_TEXT_MAX)
-		return cli_fail(cli, CLI_FAILED, "TooLong", "%s: over 1 MiB", path);
+		cli_fail(cli, CLI_FAILED, "TooLong", "%s: over 1 MiB", path);
 	if (r < 0 || !text)
-		return cli_fail(cli, CLI_FAILED, "NoFile", "%s: %s", path, strerror(-r));
+		cli_fail(cli, CLI_FAILED, "NoFile", "%s: %s", path, strerror(-r));
 	if (memchr(text, '\0', n))
-		return cli_fail(cli, CLI_FAILED, "NoText",
-				"%s: there is a NUL byte in it: this is no text file", path);
-	line = bad_line(text, n);
-	if (line)
-		return cli_fail(cli, CLI_FAILED, "NoText", "%s:%u: this line is not UTF-8", path,
-				line);
-	*ret = TAKE_PTR(text);
-	*ret_n = n;
-	return CLI_OK;
+		cli_fail(cli, CLI_FAILED, "NoText",
+			 "%s: there is a NUL byte in it: this is no text file", path);
+	if (bad_line(text, n))
+		cli_fail(cli, CLI_FAILED, "NoText", "%s:%u: this line is not UTF-8", path,
+			 bad_line(text, n));
+	return text;
 }
 
 /* ---- what is going to happen ---- */
@@ -98,8 +94,8 @@ static void show_plan(const struct cli *cli, const struct transaction *t, const 
 	fflush(out);
 }
 
-static enum cli_exit confirm(struct cli *cli, const struct transaction *t,
-			     const struct cli_args *args)
+static enum cli_exit confirm_plan(struct cli *cli, const struct transaction *t,
+				  const struct cli_args *args)
 {
 	bool stops = json_array_size(t->running) > 0;
 
@@ -144,16 +140,16 @@ static enum cli_exit fail(struct cli *cli, const struct transaction *t, int r, c
 		return call_failed(cli, t->client, r == -EREMOTEIO && !t->client ? -ECONNRESET : r);
 	for (const struct party *party = t->of; party < t->of + t->n; party++) {
 		if (party->failed)
-			(void)cli_fail(cli, CLI_FAILED, t->word, "%s: %s", party->name,
-				       party->error);
+			(void)cli_trouble(cli, CLI_FAILED, t->word, "%s: %s", party->name,
+					  party->error);
 		told |= party->failed;
 	}
 	if (strcmp(t->word, "NotPrepared") == 0)
-		return cli_fail(cli, CLI_FAILED, t->word,
-				"nothing was changed: not every node accepts %s", file);
+		return cli_trouble(cli, CLI_FAILED, t->word,
+				   "nothing was changed: not every node accepts %s", file);
 	return told ? CLI_FAILED
-		    : cli_fail(cli, r == -ETIMEDOUT ? CLI_TIMEOUT : CLI_FAILED, t->word, "%s",
-			       t->why);
+		    : cli_trouble(cli, r == -ETIMEDOUT ? CLI_TIMEOUT : CLI_FAILED, t->word, "%s",
+				  t->why);
 }
 
 static const char *outcome(const struct transaction *t, const struct party *party)
@@ -191,11 +187,11 @@ static enum cli_exit report(struct cli *cli, const struct transaction *t, json_t
 /* They are only shown. A file in force that this version cannot read must still be replaceable. */
 static json_t *find_differences(const struct cli *cli, const struct transaction *t)
 {
-	struct cli quiet = call_quietly(cli);
-	json_t *lines = NULL;
+	struct cli quiet = cli_quietly(cli);
+	bool same = field_is(t->status, "config_hash", t->hash);
+	json_t *lines = same ? NULL : config_compare_prepared(&quiet, t->hash);
 
-	if (!field_is(t->status, "config_hash", t->hash) &&
-	    config_compare_prepared(&quiet, t->hash, &lines) != CLI_OK)
+	if (!same && !lines)
 		text_print(cli->err, "cannot show the differences to the configuration in force\n");
 	return lines ? lines : json_array();
 }
@@ -219,7 +215,7 @@ static enum cli_exit apply(struct cli *cli, struct transaction *t, const struct 
 	r = transaction_check(t);
 	if (r < 0)
 		return fail(cli, t, r, args->arg[0]);
-	code = confirm(cli, t, args);
+	code = confirm_plan(cli, t, args);
 	if (code != CLI_OK)
 		return code;
 	if (json_array_size(t->restart) == 0)
@@ -229,37 +225,31 @@ static enum cli_exit apply(struct cli *cli, struct transaction *t, const struct 
 		     : report(cli, t, differences, "applied on all nodes\n");
 }
 
-static enum cli_exit apply_offline(struct cli *cli, const struct cli_args *args)
+static _Noreturn void apply_offline(struct cli *cli, const struct cli_args *args)
 {
-	char file[TOOL_FILE_SIZE];
-	char *argv[] = {(char *)TOOL, (char *)"install", file, (char *)cli_value(args, "config"),
-			NULL};
-	enum cli_exit code = tool_file(cli, args->arg[0], file);
+	char *argv[] = {(char *)TOOL, (char *)"install", tool_file(cli, args->arg[0]),
+			(char *)cli_value(args, "config"), NULL};
 
-	return code == CLI_OK ? tool_exec(cli, argv, NULL) : code;
+	tool_exec(cli, argv, NULL);
 }
 
 enum cli_exit cli_config_apply(struct cli *cli, const struct cli_args *args)
 {
 	static struct transaction t; /* the handler of signals knows it */
-	_cleanup_free_ char *text = NULL;
 	enum cli_exit code;
-	size_t n;
 
 	if (cli_has(args, "offline"))
-		return apply_offline(cli, args);
+		apply_offline(cli, args);
 	if (cli_has(args, "config"))
-		return cli_usage(cli, "--config goes with --offline");
-	code = config_read_file(cli, args->arg[0], &text, &n);
-	call_member(cli, cli->err);
+		cli_usage(cli, "--config goes with --offline");
 	t = (struct transaction){.socket = cli->socket,
-				 .host = cli->host,
-				 .text = text,
+				 .text = read_file(cli, args->arg[0]),
 				 .leave_running = cli_has(args, "leave-running")};
-	if (code == CLI_OK)
-		code = call_status(cli, &t.status);
-	if (code == CLI_OK)
-		code = apply(cli, &t, args);
+	call_member(cli, cli->err);
+	t.host = cli->host;
+	t.status = call_status(cli);
+	cli->goes_on = true; /* to the end of the transaction */
+	code = apply(cli, &t, args);
 	transaction_done(&t);
 	return code;
 }

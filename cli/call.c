@@ -29,25 +29,28 @@ static enum cli_exit no_connection(struct cli *cli, int r)
 			: "";
 
 	if (r == -EACCES || r == -EPERM)
-		return cli_fail(cli, CLI_DENIED, "PermissionDenied",
-				"permission denied: cannot open %s%s%s",
-				cli->host ? CTL_PEER_SOCKET " beside " : "the socket ", cli->socket,
-				cli->host ? "" : " of holdfastd");
-	return cli_fail(cli, CLI_NO_AGENT, "NoAgent", "%s %s: %s%s",
-			cli->host ? "cannot reach other nodes through " CTL_PEER_SOCKET " beside"
-				  : "holdfastd not reachable at",
-			cli->socket, strerror(-r), hint);
+		return cli_trouble(cli, CLI_DENIED, "PermissionDenied",
+				   "permission denied: cannot open %s%s%s",
+				   cli->host ? CTL_PEER_SOCKET " beside " : "the socket ",
+				   cli->socket, cli->host ? "" : " of holdfastd");
+	return cli_trouble(cli, CLI_NO_AGENT, "NoAgent", "%s %s: %s%s",
+			   cli->host ? "cannot reach other nodes through " CTL_PEER_SOCKET " beside"
+				     : "holdfastd not reachable at",
+			   cli->socket, strerror(-r), hint);
 }
 
-enum cli_exit call_connect(struct cli *cli, struct ctl_client **ret)
+struct ctl_client *call_connect(struct cli *cli)
 {
 	char error[CTL_HOST_ERROR_SIZE] = "";
-	int r = cli->host ? ctl_client_connect_host(cli->socket, cli->host, error, ret)
-			  : ctl_client_connect(cli->socket, ret);
+	struct ctl_client *client = NULL;
+	int r = cli->host ? ctl_client_connect_host(cli->socket, cli->host, error, &client)
+			  : ctl_client_connect(cli->socket, &client);
 
 	if (*error)
-		return cli_fail(cli, CLI_NO_AGENT, "NoAgent", "%s", error);
-	return r < 0 ? no_connection(cli, r) : CLI_OK;
+		(void)cli_trouble(cli, CLI_NO_AGENT, "NoAgent", "%s", error);
+	else if (r < 0)
+		(void)no_connection(cli, r);
+	return client;
 }
 
 void call_member(struct cli *cli, FILE *say)
@@ -84,10 +87,11 @@ static enum cli_exit fail_denied(struct cli *cli, const json_t *p)
 	const char *right = rights[ctl_access_from_string(field_string(p, "needs"))];
 	const char *group = field_string(p, "group");
 
-	return cli_fail(cli, CLI_DENIED, "PermissionDenied",
-			"permission denied: '%s' needs the right to %s, which %s%s%s", cli->command,
-			right, *group ? "root and the members of group '" : "only root has", group,
-			*group ? "' have" : "");
+	return cli_trouble(cli, CLI_DENIED, "PermissionDenied",
+			   "permission denied: '%s' needs the right to %s, which %s%s%s",
+			   cli->command, right,
+			   *group ? "root and the members of group '" : "only root has", group,
+			   *group ? "' have" : "");
 }
 
 /* NoSuchGroup and its like: their only parameter is the name that there is not. */
@@ -107,19 +111,11 @@ static enum cli_exit fail_name(struct cli *cli, const char *error, const json_t 
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
 		if (strcmp(error, rows[i].error) == 0)
-			return cli_fail(cli, CLI_FAILED, error,
-					"there is no %s '%s'. To list them: holdfast %s",
-					rows[i].kind, field_string(p, rows[i].parameter),
-					rows[i].shown_by);
+			return cli_trouble(cli, CLI_FAILED, error,
+					   "there is no %s '%s'. To list them: holdfast %s",
+					   rows[i].kind, field_string(p, rows[i].parameter),
+					   rows[i].shown_by);
 	return CLI_OK; /* it is another error */
-}
-
-static enum cli_exit fail_event(struct cli *cli, const json_t *p)
-{
-	return cli_fail(cli, CLI_FAILED, "NoSuchEvent",
-			"there is no event %lld"
-			" in this node's journal. To list them: holdfast events",
-			field_integer(p, "number"));
 }
 
 static enum cli_exit fail_key(struct cli *cli, const json_t *p)
@@ -138,15 +134,9 @@ static enum cli_exit fail_key(struct cli *cli, const json_t *p)
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
 		if (field_is(p, "reason", rows[i].reason))
-			return cli_fail(cli, CLI_FAILED, "KeyRefused",
-					"this key cannot be used: %s", rows[i].text);
-	return cli_fail(cli, CLI_FAILED, "KeyRefused", "this key cannot be used");
-}
-
-static enum cli_exit fail_too_many(struct cli *cli, const json_t *p)
-{
-	return cli_fail(cli, CLI_FAILED, "TooMany", "there are %lld already, which is the limit",
-			field_integer(p, "limit"));
+			return cli_trouble(cli, CLI_FAILED, "KeyRefused",
+					   "this key cannot be used: %s", rows[i].text);
+	return cli_trouble(cli, CLI_FAILED, "KeyRefused", "this key cannot be used");
 }
 
 static enum cli_exit fail_refused(struct cli *cli, const json_t *p)
@@ -158,61 +148,56 @@ static enum cli_exit fail_refused(struct cli *cli, const json_t *p)
 		code = CLI_TIMEOUT;
 	else if (strcmp(answer, "no-quorum") == 0)
 		code = CLI_UNSAFE;
-	return cli_fail(cli, code, *answer ? answer : "Refused", "refused: %s",
-			*message ? message : answer);
+	return cli_trouble(cli, code, *answer ? answer : "Refused", "refused: %s",
+			   *message ? message : answer);
 }
 
-static enum cli_exit fail_busy(struct cli *cli, const json_t *)
+/* The name of an error of this interface; "": it is of another one. */
+static const char *behind(const char *error, const char *interface)
 {
-	return cli_fail(
-		cli, CLI_NO_AGENT, "Busy",
-		"too many connections of this user to holdfastd. End a command that waits or "
-		"follows events");
+	return strncmp(error, interface, strlen(interface)) == 0 ? error + strlen(interface) : "";
 }
 
-static enum cli_exit fail_parameter(struct cli *cli, const json_t *p)
+static enum cli_exit fail_reply(struct cli *cli, const char *error, const json_t *p)
 {
-	return cli_fail(cli, CLI_FAILED, "InvalidParameter", "holdfastd does not accept this '%s'",
-			field_string(p, "parameter"));
-}
+	const char *own = behind(error, CTL_INTERFACE),
+		   *other = behind(error, "org.varlink.service.");
 
-static enum cli_exit fail_method(struct cli *cli, const json_t *)
-{
-	return cli_fail(cli, CLI_FAILED, "NotImplemented",
+	if (strcmp(own, "PermissionDenied") == 0)
+		return fail_denied(cli, p);
+	if (strcmp(own, "Refused") == 0)
+		return fail_refused(cli, p);
+	if (strcmp(own, "KeyRefused") == 0)
+		return fail_key(cli, p);
+	if (strcmp(own, "NoSuchEvent") == 0)
+		return cli_trouble(
+			cli, CLI_FAILED, own,
+			"there is no event %lld in this node's journal. To list them: holdfast "
+			"events",
+			field_integer(p, "number"));
+	if (strcmp(own, "TooMany") == 0)
+		return cli_trouble(cli, CLI_FAILED, own,
+				   "there are %lld already, which is the limit",
+				   field_integer(p, "limit"));
+	if (strcmp(own, "Busy") == 0)
+		return cli_trouble(
+			cli, CLI_NO_AGENT, own,
+			"too many connections of this user to holdfastd. End a command that waits"
+			" or follows events");
+	if (strcmp(other, "InvalidParameter") == 0)
+		return cli_trouble(cli, CLI_FAILED, other, "holdfastd does not accept this '%s'",
+				   field_string(p, "parameter"));
+	if (strcmp(other, "MethodNotFound") == 0 || strcmp(other, "MethodNotImplemented") == 0 ||
+	    strcmp(other, "InterfaceNotFound") == 0)
+		return cli_trouble(
+			cli, CLI_FAILED, "NotImplemented",
 			"holdfastd does not know '%s': it has another version than this command "
 			"(%s)",
 			cli->command, HOLDFAST_VERSION);
-}
-
-static enum cli_exit fail_reply(struct cli *cli, const char *error, const json_t *parameters)
-{
-	static const struct {
-		const char *error;
-		enum cli_exit (*fail)(struct cli *cli, const json_t *parameters);
-	} rows[] = {
-		{CTL_INTERFACE "PermissionDenied", fail_denied},
-		{CTL_INTERFACE "NoSuchEvent", fail_event},
-		{CTL_INTERFACE "Refused", fail_refused},
-		{CTL_INTERFACE "KeyRefused", fail_key},
-		{CTL_INTERFACE "TooMany", fail_too_many},
-		{CTL_INTERFACE "Busy", fail_busy},
-		{"org.varlink.service.InvalidParameter", fail_parameter},
-		{"org.varlink.service.MethodNotFound", fail_method},
-		{"org.varlink.service.MethodNotImplemented", fail_method},
-		{"org.varlink.service.InterfaceNotFound", fail_method},
-	};
-	enum cli_exit code;
-
-	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++)
-		if (strcmp(error, rows[i].error) == 0)
-			return rows[i].fail(cli, parameters);
-	if (strncmp(error, CTL_INTERFACE, strlen(CTL_INTERFACE)) == 0) {
-		code = fail_name(cli, error + strlen(CTL_INTERFACE), parameters);
-		if (code != CLI_OK)
-			return code;
-	}
-	return cli_fail(cli, CLI_FAILED, "AgentError", "holdfastd answered with the error %s",
-			error);
+	if (fail_name(cli, own, p) != CLI_OK)
+		return CLI_FAILED;
+	return cli_trouble(cli, CLI_FAILED, "AgentError", "holdfastd answered with the error %s",
+			   error);
 }
 
 enum cli_exit call_failed(struct cli *cli, const struct ctl_client *client, int r)
@@ -222,93 +207,76 @@ enum cli_exit call_failed(struct cli *cli, const struct ctl_client *client, int 
 		return fail_reply(cli, ctl_client_error(client),
 				  ctl_client_error_parameters(client));
 	case ETIMEDOUT:
-		return cli_fail(cli, CLI_TIMEOUT, "Timeout", "no answer from holdfastd in time");
+		return cli_trouble(cli, CLI_TIMEOUT, "Timeout", "no answer from holdfastd in time");
 	case ECONNRESET:
-		return cli_fail(cli, CLI_NO_AGENT, "NoAgent",
-				"holdfastd closed the connection (it may have been stopped)");
+		return cli_trouble(cli, CLI_NO_AGENT, "NoAgent",
+				   "holdfastd closed the connection (it may have been stopped)");
 	case EBADMSG:
-		return cli_fail(cli, CLI_NO_AGENT, "BadMessage",
-				"the program at %s is not holdfastd: it does not speak Varlink",
-				cli->socket);
+		return cli_trouble(cli, CLI_NO_AGENT, "BadMessage",
+				   "the program at %s is not holdfastd: it does not speak Varlink",
+				   cli->socket);
 	case EMSGSIZE:
-		return cli_fail(cli, CLI_USAGE, "TooLong", "the request is too long");
+		return cli_trouble(cli, CLI_USAGE, "TooLong", "the request is too long");
 	default:
-		return cli_fail(cli, CLI_FAILED, "Error", "cannot ask holdfastd: %s", strerror(-r));
+		return cli_trouble(cli, CLI_FAILED, "Error", "cannot ask holdfastd: %s",
+				   strerror(-r));
 	}
 }
 
 /* ---- calls ---- */
 
-enum cli_exit call_agent(struct cli *cli, const char *method, json_t *parameters,
-			 uint64_t timeout_us, json_t **ret)
+json_t *call_agent(struct cli *cli, const char *method, json_t *parameters, uint64_t timeout_us)
 {
-	_cleanup_client_ struct ctl_client *client = NULL;
-	enum cli_exit code;
-	int r;
+	_cleanup_client_ struct ctl_client *client = call_connect(cli);
+	json_t *reply = NULL;
+	int r = client ? ctl_client_call(client, method, parameters, timeout_us, &reply) : 0;
 
-	code = call_connect(cli, &client);
-	if (code != CLI_OK) {
-		json_decref(parameters);
-		return code;
-	}
-	r = ctl_client_call(client, method, parameters, timeout_us, ret);
-	return r < 0 ? call_failed(cli, client, r) : CLI_OK;
+	if (r < 0)
+		(void)call_failed(cli, client, r);
+	return reply;
 }
 
-enum cli_exit call_status(struct cli *cli, json_t **ret)
+json_t *call_for_state(struct cli *cli, const char *method)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	json_t *status;
-	enum cli_exit code = call_agent(cli, "GetStatus", NULL, CALL_TIMEOUT_US, &reply);
+	struct cli trying = cli_trying(cli);
+	json_t *reply = call_agent(&trying, method, NULL, CALL_TIMEOUT_US);
 
-	if (code == CLI_TIMEOUT) /* it is there, but it hangs */
-		return CLI_NO_AGENT;
-	if (code != CLI_OK)
-		return code;
-	status = json_object_get(reply, "status");
-	if (!json_is_object(status))
-		return cli_fail(cli, CLI_FAILED, "BadMessage",
-				"the answer of holdfastd has no status");
-	*ret = json_incref(status);
-	return CLI_OK;
+	if (!reply)
+		(void)cli_give_up(cli,
+				  trying.failure == CLI_TIMEOUT ? CLI_NO_AGENT : trying.failure);
+	return reply;
 }
 
-enum cli_exit call_status_to_show(struct cli *cli, FILE *say, json_t **ret)
+json_t *call_status(struct cli *cli)
 {
-	_cleanup_json_ json_t *reply = cli->host ? NULL : ctl_client_shortcut(cli->socket);
+	_cleanup_json_ json_t *reply = call_for_state(cli, "GetStatus");
 	json_t *status = json_object_get(reply, "status");
 
-	if (json_is_object(status) && (!say || field_bool(status, "quorate"))) {
-		*ret = json_incref(status);
-		return CLI_OK;
-	}
-	if (say)
-		call_member(cli, say);
-	return call_status(cli, ret);
+	if (reply && !json_is_object(status))
+		(void)cli_trouble(cli, CLI_FAILED, "BadMessage",
+				  "the answer of holdfastd has no status");
+	return json_is_object(status) ? json_incref(status) : NULL;
 }
 
-struct cli call_quietly(const struct cli *cli)
+json_t *call_status_to_show(struct cli *cli, FILE *say)
 {
-	static FILE *nowhere;
-	struct cli quiet = *cli;
+	json_t *status =
+		cli->host ? NULL : json_object_get(ctl_client_shortcut(cli->socket), "status");
 
-	if (!nowhere)
-		nowhere = fopen("/dev/null", "we");
-	quiet.err = nowhere ? nowhere : cli->err;
-	quiet.json = false;
-	return quiet;
+	if (json_is_object(status) && (!say || field_bool(status, "quorate")))
+		return status;
+	if (say)
+		call_member(cli, say);
+	return call_status(cli);
 }
 
 enum cli_exit call_for_key(struct cli *cli, const char *method, json_t *parameters,
 			   uint64_t timeout_us, const char *next)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code = call_agent(cli, method, parameters, timeout_us, &reply);
+	json_t *reply = call_agent(cli, method, parameters, timeout_us);
 
-	if (code != CLI_OK)
-		return code;
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
+		return cli_print_json(cli, reply);
 	text_print(cli->out, "%s\n", field_string(reply, "key"));
 	if (cli->interactive)
 		text_print(cli->err, "%s\n", next);
@@ -317,34 +285,30 @@ enum cli_exit call_for_key(struct cli *cli, const char *method, json_t *paramete
 
 /* ---- keys of other sites ---- */
 
-static void close_file(FILE **f)
-{
-	if (*f)
-		(void)fclose(*f);
-}
-
-enum cli_exit key_read(struct cli *cli, const struct cli_args *args, char ret[KEY_SIZE])
+void key_read(struct cli *cli, const struct cli_args *args, char ret[KEY_SIZE])
 {
 	const char *path = cli_value(args, "key");
-	_cleanup_(close_file) FILE *f = *path ? fopen(path, "re") : NULL;
+	FILE *f = *path ? fopen(path, "re") : cli->in;
 
-	if (*path && !f)
-		return cli_fail(cli, CLI_FAILED, "NoKey", "cannot read %s: %s", path,
-				strerror(errno));
-	if (!f && cli->interactive) {
+	if (!f)
+		cli_fail(cli, CLI_FAILED, "NoKey", "cannot read %s: %s", path, strerror(errno));
+	if (!*path && cli->interactive) {
 		text_print(cli->err, "Key of the other site: ");
 		fflush(cli->err);
 	}
-	if (!fgets(ret, KEY_SIZE, f ? f : cli->in))
+	if (!fgets(ret, KEY_SIZE, f))
 		*ret = '\0';
+	if (*path)
+		(void)fclose(f);
 	ret[strcspn(ret, "\r\n")] = '\0';
-	return *ret ? CLI_OK : cli_fail(cli, CLI_USAGE, "NoKey", "no key was given");
+	if (!*ret)
+		cli_fail(cli, CLI_USAGE, "NoKey", "no key was given");
 }
 
-enum cli_exit key_refuse(struct cli *cli, const char *option)
+void key_refuse(struct cli *cli, const char *option)
 {
-	return cli_usage(cli,
-			 "a secret is no part of a command, where every user of this machine can "
-			 "read it. Have a new one made, and use %s",
-			 option);
+	cli_usage(cli,
+		  "a secret is no part of a command, where every user of this machine can "
+		  "read it. Have a new one made, and use %s",
+		  option);
 }

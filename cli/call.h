@@ -2,7 +2,8 @@
 #ifndef HF_CLI_CALL_H
 #define HF_CLI_CALL_H
 
-/* Asking the agent. What goes wrong is said once, here, in a sentence that names the thing. */
+/* Asking the agent. What goes wrong is said once, here, in a sentence that names the thing.
+ * Then the command ends; with `goes_on` (cli.h) the result is NULL. */
 
 #include "cli/cli.h"
 
@@ -13,24 +14,22 @@
  * line on `say` tells so. An error of this node's agent is left to the next call.
  */
 void call_member(struct cli *cli, FILE *say);
-_must_check_ enum cli_exit call_connect(struct cli *cli, struct ctl_client **ret);
-/* What a negative result of the client means to people. */
+struct ctl_client *call_connect(struct cli *cli);
+/* What a negative result of the client means to people: a cli_trouble(). */
 enum cli_exit call_failed(struct cli *cli, const struct ctl_client *client, int r);
 /* One call on a connection of its own. `method` without its interface. Takes over `parameters`.
- * *ret is the caller's. */
-_must_check_ enum cli_exit call_agent(struct cli *cli, const char *method, json_t *parameters,
-				      uint64_t timeout_us, json_t **ret);
+ * The reply is the caller's. */
+json_t *call_agent(struct cli *cli, const char *method, json_t *parameters, uint64_t timeout_us);
+/* A question about its state: an agent that does not answer counts as one that is not there. */
+json_t *call_for_state(struct cli *cli, const char *method);
 /* Prints the key of the reply, and for a person where it is to be used. */
-_must_check_ enum cli_exit call_for_key(struct cli *cli, const char *method, json_t *parameters,
-					uint64_t timeout_us, const char *next);
+enum cli_exit call_for_key(struct cli *cli, const char *method, json_t *parameters,
+			   uint64_t timeout_us, const char *next);
 /* The Status object. */
-_must_check_ enum cli_exit call_status(struct cli *cli, json_t **ret);
+json_t *call_status(struct cli *cli);
 /* The same for who only shows it: by the manager's shortcut if that answers, else as after
  * call_member(cli, say). `say` NULL: this node is asked, whether it is in the cluster or not. */
-_must_check_ enum cli_exit call_status_to_show(struct cli *cli, FILE *say, json_t **ret);
-
-/* A copy of `cli` that says nothing of what goes wrong. */
-struct cli call_quietly(const struct cli *cli);
+json_t *call_status_to_show(struct cli *cli, FILE *say);
 
 /* Keys of other sites. They are no part of a command: each user of a machine sees the arguments of
  * all programs that run there. */
@@ -38,10 +37,9 @@ struct cli call_quietly(const struct cli *cli);
 #define KEY_SIZE 4096
 
 /* The first line of the file that --key names, or of what is typed. */
-_must_check_ enum cli_exit key_read(struct cli *cli, const struct cli_args *args,
-				    char ret[KEY_SIZE]);
+void key_read(struct cli *cli, const struct cli_args *args, char ret[KEY_SIZE]);
 /* To who has written it into the command: it is known now. `option`: what to use. */
-enum cli_exit key_refuse(struct cli *cli, const char *option);
+_Noreturn void key_refuse(struct cli *cli, const char *option);
 
 void call_cleanup_json(json_t **json);
 void call_cleanup_client(struct ctl_client **client);

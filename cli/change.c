@@ -11,6 +11,7 @@
 #include "util/time.h"
 
 #include <errno.h>
+#include <stdarg.h>
 #include <string.h>
 
 /* ---- what a stop of nodes does to what runs: said before it is done ---- */
@@ -28,12 +29,12 @@ static size_t count_running(const json_t *status, const char *server)
 size_t confirm_groups(struct cli *cli, const json_t *status, const char *server, const char *fault)
 {
 	size_t n = count_running(status, server);
-	_cleanup_json_ json_t *future = NULL;
-	struct cli quiet = call_quietly(cli);
+	const json_t *future = NULL;
+	struct cli quiet = cli_quietly(cli);
 	const json_t *group;
 
 	if (n && server) /* if that cannot be told, the question is asked all the same */
-		(void)!tool_foresee(&quiet, fault, server, &future);
+		future = tool_foresee(&quiet, fault, server);
 	field_each (group, status, "groups") {
 		const char *name = field_string(group, "name");
 		const char *current = field_string(group, "current");
@@ -70,42 +71,43 @@ enum cli_exit confirm_ask(struct cli *cli, const char *option, const char *quest
 	char line[16];
 
 	if (!cli->interactive)
-		return cli_fail(cli, CLI_USAGE, "NotConfirmed",
-				"'%s' was not confirmed. To do this without a terminal: %s",
-				cli->command, option);
+		return cli_trouble(cli, CLI_USAGE, "NotConfirmed",
+				   "'%s' was not confirmed. To do this without a terminal: %s",
+				   cli->command, option);
 	text_print(cli->err, "%s? [y/N] ", question);
 	fflush(cli->err);
 	if (fgets(line, sizeof(line), cli->in) && (line[0] == 'y' || line[0] == 'Y'))
 		return CLI_OK;
-	return cli_fail(cli, CLI_FAILED, "NotConfirmed", "nothing was changed");
+	return cli_trouble(cli, CLI_FAILED, "NotConfirmed", "nothing was changed");
 }
 
-/*
- * Says what will stop on the server that is named (none: on all of them) and where groups go, and
- * asks, unless --yes was given. CLI_OK: go on. Does not ask where nothing that runs is touched.
- */
-static enum cli_exit confirm_change(struct cli *cli, const struct cli_args *args)
+enum cli_exit confirm(struct cli *cli, const struct cli_args *args, const char *format, ...)
+{
+	char question[256];
+	va_list ap;
+
+	va_start(ap, format);
+	(void)vsnprintf(question, sizeof question, format, ap);
+	va_end(ap);
+	return cli_has(args, "yes") ? CLI_OK : confirm_ask(cli, "--yes", question);
+}
+
+/* Says what will stop on the server that is named (none: on all of them) and where groups go, and
+ * asks. Does not ask where nothing that runs is touched. */
+static void confirm_change(struct cli *cli, const struct cli_args *args)
 {
 	const struct change *change = args->with;
 	const char *server = args->arg[0];
-	_cleanup_json_ json_t *status = NULL;
-	char question[128];
-	enum cli_exit code;
+	const json_t *status = call_status(cli);
 
-	if (cli_has(args, "yes"))
-		return CLI_OK;
-	code = call_status(cli, &status);
-	if (code != CLI_OK)
-		return code;
 	if (server && !field_find(status, "servers", server))
-		return CLI_OK; /* the agent says so */
+		return; /* the agent says so */
 	if (confirm_groups(cli, status, server, "leave") == 0 && server && !change->power)
-		return CLI_OK;
+		return;
 	if (change->power)
 		print_machines(cli, status, server, change->power);
-	snprintf(question, sizeof(question), "%s %s%s", change->verb,
-		 server ? "node " : "the cluster", server ? server : "");
-	return confirm_ask(cli, "--yes", question);
+	confirm(cli, args, "%s %s%s", change->verb, server ? "node " : "the cluster",
+		server ? server : "");
 }
 
 #define ACCEPT_TIMEOUT_US (60 * USEC_PER_SEC)
@@ -130,7 +132,7 @@ static const char *answer_text(const char *answer)
 
 static void progress_line(const struct run *run, const char *text)
 {
-	FILE *f = run->cli->json ? run->cli->err : run->cli->out;
+	FILE *f = cli_progress(run->cli);
 	char about[128];
 
 	snprintf(about, sizeof(about), "%s%s%s", run->change->kind, *run->name ? " " : "",
@@ -167,13 +169,12 @@ static enum cli_exit finish(const struct run *run, const json_t *reply)
 		json_t *json = json_pack("{s:s, s:s, s:b, s:b, s:s*}", "command", command, "answer",
 					 answer, "done", run->wait && done, "failed", bad, "reason",
 					 bad ? now : NULL);
-		enum cli_exit written;
 
 		if (run->change->parameter)
 			(void)json_object_set_new(json, run->change->parameter,
 						  json_string(run->name));
-		written = cli_print_json(run->cli, json);
-		return written == CLI_OK ? code : written;
+		cli_print_json(run->cli, json);
+		return code;
 	}
 	if (!run->wait)
 		say_answer(run, answer, now);
@@ -195,11 +196,11 @@ static enum cli_exit failed(const struct run *run, const struct ctl_client *clie
 
 	if (r != -ETIMEDOUT)
 		return call_failed(run->cli, client, r);
-	return cli_fail(run->cli, CLI_TIMEOUT, "Timeout",
-			"%s%s%s%s%s: not %s in time. The command may still be carried out. Check: "
-			"holdfast status",
-			run->change->kind, *run->name ? " " : "", quote, run->name, quote,
-			run->wait ? "finished" : "answered");
+	cli_fail(run->cli, CLI_TIMEOUT, "Timeout",
+		 "%s%s%s%s%s: not %s in time. The command may still be carried out. Check: "
+		 "holdfast status",
+		 run->change->kind, *run->name ? " " : "", quote, run->name, quote,
+		 run->wait ? "finished" : "answered");
 }
 
 /* With --wait progress as it comes; the last reply says how it ended. */
@@ -262,89 +263,61 @@ static bool is_for_member(const struct change *change)
 
 enum cli_exit change_run(struct cli *cli, const struct cli_args *args, json_t *more)
 {
-	_cleanup_client_ struct ctl_client *client = NULL;
 	struct run run = {.cli = cli, .change = args->with, .wait = cli_has(args, "wait")};
-	uint64_t timeout_us = run.wait ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US;
-	enum cli_exit code = cli_time(cli, args, "timeout", &timeout_us);
+	uint64_t timeout_us =
+		cli_time(cli, args, "timeout", run.wait ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US);
 
 	run.name = run.change->parameter ? args->arg[0] : "";
 	run.deadline = ha_time_add(clock_boot(), timeout_us);
-	if (code == CLI_OK)
-		code = call_connect(cli, &client);
-	if (code == CLI_OK)
-		return follow(&run, client, parameters_of(&run, args, more));
-	json_decref(more);
-	return code;
+	return follow(&run, call_connect(cli), parameters_of(&run, args, more));
 }
 
 enum cli_exit cli_change(struct cli *cli, const struct cli_args *args)
 {
 	const struct change *change = args->with;
-	enum cli_exit code;
 
 	if (is_for_member(change))
 		call_member(cli, cli->err);
-	code = change->verb ? confirm_change(cli, args) : CLI_OK;
-	return code == CLI_OK ? change_run(cli, args, NULL) : code;
+	if (change->verb && !cli_has(args, "yes"))
+		confirm_change(cli, args);
+	return change_run(cli, args, NULL);
 }
 
 /* ---- toratio: the factor on timeouts that holds for a limited time ---- */
 
-static enum cli_exit read_ratio(struct cli *cli, const struct cli_args *args, uint64_t *ret_ratio,
-				uint64_t *ret_us)
-{
-	const char *ratio = args->arg[0], *text = args->arg[1];
-	uint64_t us = 0;
-
-	if (parse_u64(ratio, 1, RATIO_MAX, ret_ratio) < 0)
-		return cli_usage(cli, "'%s' is not a ratio from 1 to %d", ratio, RATIO_MAX);
-	if (*ret_ratio == 1 && text)
-		return cli_usage(cli, "ratio 1 restores the timeouts at once and takes no time");
-	if (*ret_ratio > 1 && !text)
-		return cli_usage(cli,
-				 "a ratio above 1 must end again: say after how long, as in "
-				 "'toratio set %s 2m'",
-				 ratio);
-	if (text && (parse_duration_us(text, &us) < 0 || us == 0 || us > RATIO_TIME_MAX_US))
-		return cli_usage(cli, "'%s' is not a time of up to 30 days: give 2m, 3h or 4d",
-				 text);
-	*ret_us = us;
-	return CLI_OK;
-}
-
 enum cli_exit cli_toratio_set(struct cli *cli, const struct cli_args *args)
 {
-	uint64_t ratio = 1, us = 0;
-	enum cli_exit code = read_ratio(cli, args, &ratio, &us);
-	json_t *more;
+	const char *word = args->arg[0], *time = args->arg[1];
+	uint64_t ratio, us = 0;
 
-	if (code != CLI_OK)
-		return code;
-	more = json_pack("{s:I}", "ratio", (json_int_t)ratio);
-	if (us > 0)
-		(void)json_object_set_new(more, "time_us", json_integer((json_int_t)us));
-	return change_run(cli, args, more);
+	if (parse_u64(word, 1, RATIO_MAX, &ratio) < 0)
+		cli_usage(cli, "'%s' is not a ratio from 1 to %d", word, RATIO_MAX);
+	if (ratio == 1 && time)
+		cli_usage(cli, "ratio 1 restores the timeouts at once and takes no time");
+	if (ratio > 1 && !time)
+		cli_usage(cli,
+			  "a ratio above 1 must end again: say after how long, as in 'toratio set "
+			  "%s 2m'",
+			  word);
+	if (time && (parse_duration_us(time, &us) < 0 || us == 0 || us > RATIO_TIME_MAX_US))
+		cli_usage(cli, "'%s' is not a time of up to 30 days: give 2m, 3h or 4d", time);
+	return change_run(cli, args,
+			  json_pack("{s:I, s:o*}", "ratio", (json_int_t)ratio, "time_us",
+				    time ? json_integer((json_int_t)us) : NULL));
 }
 
 enum cli_exit cli_toratio_show(struct cli *cli, const struct cli_args *)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	json_int_t left_us;
-	enum cli_exit code;
+	json_t *reply;
 
 	call_member(cli, cli->err);
-	code = call_agent(cli, "RatioGet", NULL, CALL_TIMEOUT_US, &reply);
-	if (code != CLI_OK)
-		return code;
+	reply = call_agent(cli, "RatioGet", NULL, CALL_TIMEOUT_US);
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
-	left_us = field_integer(reply, "left_us");
+		return cli_print_json(cli, reply);
 	fprintf(cli->out, "present toratio : %lld\n", field_integer(reply, "ratio"));
-	if (left_us > 0) {
-		fputs("time left       : ", cli->out);
-		text_put_time(cli->out, left_us);
-		fputc('\n', cli->out);
-	}
+	if (field_integer(reply, "left_us") > 0)
+		fprintf(cli->out, "time left       : %s\n",
+			text_time(field_integer(reply, "left_us")));
 	fprintf(cli->out, "timeout         : %g ms\nlease           : %g ms\n",
 		field_number(reply, "timeout_us") / 1000, field_number(reply, "lease_us") / 1000);
 	return CLI_OK;
@@ -355,39 +328,28 @@ enum cli_exit cli_toratio_show(struct cli *cli, const struct cli_args *)
 #define SCRIPT_TIMEOUT_US (180 * USEC_PER_SEC)
 #define SCRIPT_GRACE_US	  (30 * USEC_PER_SEC) /* for the agent to end it, and to answer */
 
-static enum cli_exit show(struct cli *cli, const char *script, const json_t *reply)
-{
-	bool timed_out = field_bool(reply, "timed_out");
-	json_int_t code = field_integer(reply, "exit_code");
-	enum cli_exit written = CLI_OK;
-
-	if (cli->json)
-		written =
-			cli_print_json(cli, json_pack("{s:s, s:I, s:b, s:I}", "script", script,
-						      "exit_code", code, "timed_out", timed_out,
-						      "took_us", field_integer(reply, "took_us")));
-	else if (timed_out)
-		fprintf(cli->err, "holdfast: script %s took too long and was killed\n", script);
-	if (written != CLI_OK)
-		return written;
-	return timed_out ? CLI_TIMEOUT : (enum cli_exit)(code & 0xff);
-}
-
 enum cli_exit cli_script_run(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	uint64_t timeout_us = SCRIPT_TIMEOUT_US;
-	enum cli_exit code = cli_time(cli, args, "timeout", &timeout_us);
-	json_t *parameters;
+	uint64_t timeout_us = cli_time(cli, args, "timeout", SCRIPT_TIMEOUT_US);
+	const char *script = args->arg[0];
+	const json_t *reply;
+	json_int_t code;
+	bool timed_out;
 
-	if (code != CLI_OK)
-		return code;
 	if (timeout_us < USEC_PER_SEC || timeout_us % USEC_PER_SEC)
-		return cli_usage(cli, "--timeout needs whole seconds, at least one");
-	parameters = json_pack("{s:s, s:I}", "script", args->arg[0], "timeout_s",
-			       (json_int_t)(timeout_us / USEC_PER_SEC));
-	if (cli_has(args, "log"))
-		(void)json_object_set_new(parameters, "log", json_string(cli_value(args, "log")));
-	code = call_agent(cli, "ScriptRun", parameters, timeout_us + SCRIPT_GRACE_US, &reply);
-	return code == CLI_OK ? show(cli, args->arg[0], reply) : code;
+		cli_usage(cli, "--timeout needs whole seconds, at least one");
+	reply = call_agent(cli, "ScriptRun",
+			   json_pack("{s:s, s:I, s:s*}", "script", script, "timeout_s",
+				     (json_int_t)(timeout_us / USEC_PER_SEC), "log",
+				     cli_value(args, "log")),
+			   timeout_us + SCRIPT_GRACE_US);
+	timed_out = field_bool(reply, "timed_out");
+	code = field_integer(reply, "exit_code");
+	if (cli->json)
+		cli_print_json(cli, json_pack("{s:s, s:I, s:b, s:I}", "script", script, "exit_code",
+					      code, "timed_out", timed_out, "took_us",
+					      field_integer(reply, "took_us")));
+	else if (timed_out)
+		fprintf(cli->err, "holdfast: script %s took too long and was killed\n", script);
+	return timed_out ? CLI_TIMEOUT : (enum cli_exit)(code & 0xff);
 }

@@ -1,14 +1,76 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What every command uses: messages, JSON, values of options. */
+/* What every command uses: its end, messages, JSON, values of options. */
 #include "cli/cli.h"
 #include "cli/text.h"
+#include "util/file.h"
 #include "util/parse.h"
 
 #include <assert.h>
+#include <errno.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+/* ---- the end ---- */
+
+void cli_end(struct cli *cli, enum cli_exit code)
+{
+	if (fflush(cli->out) != 0 || ferror(cli->out)) {
+		fprintf(cli->err, "holdfast: cannot write: %s\n", strerror(errno));
+		code = code == CLI_OK ? CLI_FAILED : code;
+	}
+	(void)fflush(cli->err);
+	_exit((int)code);
+}
+
+enum cli_exit cli_give_up(struct cli *cli, enum cli_exit code)
+{
+	if (!cli->goes_on)
+		cli_end(cli, code);
+	return cli->failure = code;
+}
+
+struct cli cli_trying(const struct cli *cli)
+{
+	struct cli trying = *cli;
+
+	trying.goes_on = true;
+	return trying;
+}
+
+struct cli cli_quietly(const struct cli *cli)
+{
+	static FILE *nowhere;
+	struct cli quiet = cli_trying(cli);
+
+	if (!nowhere)
+		nowhere = fopen("/dev/null", "we");
+	quiet.err = nowhere ? nowhere : cli->err;
+	quiet.json = false;
+	return quiet;
+}
 
 /* ---- messages ---- */
+
+static bool write_json(const struct cli *cli, json_t *object)
+{
+	size_t flags = JSON_ENSURE_ASCII | (cli->json_lines ? JSON_COMPACT : JSON_INDENT(2));
+	json_t *all = json_pack("{s:i}", "schema", 1);
+	bool written =
+		json_object_update_new(all, object) == 0 && json_dumpf(all, cli->out, flags) == 0;
+
+	fputc('\n', cli->out);
+	json_decref(all);
+	return written;
+}
+
+enum cli_exit cli_print_json(struct cli *cli, json_t *object)
+{
+	return write_json(cli, object) ? CLI_OK : cli_give_up(cli, CLI_FAILED);
+}
 
 /* As it may be shown: what a user or the agent wrote need not even be UTF-8. */
 static char *shown(const char *message)
@@ -23,61 +85,90 @@ static char *shown(const char *message)
 	return fclose(f) == 0 ? text : NULL;
 }
 
-static void print_problem(struct cli *cli, const char *word, const char *message)
-{
-	_cleanup_free_ char *text = shown(message);
-
-	fprintf(cli->err, "holdfast: %s\n", text ? text : "out of memory");
-	if (cli->json && text)
-		(void)cli_print_json(
-			cli, json_pack("{s:{s:s, s:s}}", "error", "name", word, "message", text));
-}
-
 static void __attribute__((format(printf, 3, 0)))
-fail_valist(struct cli *cli, const char *word, const char *format, va_list args)
+complain(const struct cli *cli, const char *word, const char *format, va_list args)
 {
-	char *message = NULL;
+	_cleanup_free_ char *message = NULL, *text = NULL;
 
 	if (vasprintf(&message, format, args) < 0)
 		message = NULL;
-	print_problem(cli, word, message ? message : "out of memory");
-	free(message);
+	text = shown(message ? message : "out of memory");
+	fprintf(cli->err, "holdfast: %s\n", text ? text : "out of memory");
+	if (cli->json && text)
+		(void)write_json(
+			cli, json_pack("{s:{s:s, s:s}}", "error", "name", word, "message", text));
 }
 
-enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *word, const char *format,
-		       ...)
+enum cli_exit cli_trouble(struct cli *cli, enum cli_exit code, const char *word, const char *format,
+			  ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	fail_valist(cli, word, format, args);
+	complain(cli, word, format, args);
 	va_end(args);
-	return code;
+	return cli_give_up(cli, code);
 }
 
-enum cli_exit cli_usage(struct cli *cli, const char *format, ...)
+void cli_fail(struct cli *cli, enum cli_exit code, const char *word, const char *format, ...)
 {
 	va_list args;
 
 	va_start(args, format);
-	fail_valist(cli, "Usage", format, args);
+	complain(cli, word, format, args);
+	va_end(args);
+	cli_end(cli, code);
+}
+
+void cli_usage(struct cli *cli, const char *format, ...)
+{
+	va_list args;
+
+	va_start(args, format);
+	complain(cli, "Usage", format, args);
 	va_end(args);
 	fprintf(cli->err, "Try 'holdfast%s%s --help'.\n", *cli->command ? " " : "", cli->command);
-	return CLI_USAGE;
+	cli_end(cli, CLI_USAGE);
 }
 
-enum cli_exit cli_print_json(struct cli *cli, json_t *object)
-{
-	size_t flags = JSON_ENSURE_ASCII | (cli->json_lines ? JSON_COMPACT : JSON_INDENT(2));
-	json_t *all = json_pack("{s:i}", "schema", 1);
-	int r = -1;
+/* ---- a command within a command ---- */
 
-	if (all && object && json_object_update(all, object) == 0)
-		r = json_dumpf(all, cli->out, flags);
-	fputc('\n', cli->out);
-	json_decref(all);
-	json_decref(object);
-	return r < 0 ? CLI_FAILED : CLI_OK;
+#define CAPTURE_MAX (64 << 20)
+
+enum cli_exit cli_apart(struct cli *cli, cli_function *run, const struct cli_args *args)
+{
+	int status;
+	pid_t pid;
+
+	(void)fflush(NULL);
+	(void)signal(SIGCHLD, SIG_DFL); /* if it is ignored, no exit status is kept */
+	pid = fork();
+	if (pid == 0) {
+		(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
+		cli_end(cli, run(cli, args));
+	}
+	if (pid < 0 || TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0) {
+		fprintf(cli->err, "holdfast: cannot start a process: %s\n", strerror(errno));
+		return CLI_FAILED;
+	}
+	return WIFEXITED(status) ? (enum cli_exit)WEXITSTATUS(status) : CLI_FAILED;
+}
+
+FILE *cli_capture(void)
+{
+	return fdopen(memfd_create("holdfast-output", MFD_CLOEXEC), "w");
+}
+
+char *cli_captured(FILE *f)
+{
+	char *text = NULL;
+	size_t n;
+
+	if (lseek(fileno(f), 0, SEEK_SET) < 0 ||
+	    file_read_all(fileno(f), CAPTURE_MAX, &text, &n) < 0)
+		text = NULL;
+	(void)fclose(f);
+	return text;
 }
 
 /* ---- options ---- */
@@ -91,31 +182,30 @@ const char *cli_value(const struct cli_args *args, const char *name)
 	return NULL;
 }
 
-enum cli_exit cli_number(struct cli *cli, const struct cli_args *args, const char *name,
-			 uint64_t *ret_value)
+uint64_t cli_number(struct cli *cli, const struct cli_args *args, const char *name)
 {
 	const char *text = cli_value(args, name);
+	uint64_t value = 0;
 
-	if (text && parse_u64(text, 0, INT64_MAX, ret_value) < 0)
-		return cli_usage(cli, "--%s: '%s' is not a number", name, text);
-	return CLI_OK;
+	if (text && parse_u64(text, 0, INT64_MAX, &value) < 0)
+		cli_usage(cli, "--%s: '%s' is not a number", name, text);
+	return value;
 }
 
-enum cli_exit cli_time(struct cli *cli, const struct cli_args *args, const char *name,
-		       uint64_t *ret_us)
+uint64_t cli_time(struct cli *cli, const struct cli_args *args, const char *name,
+		  uint64_t default_us)
 {
 	const char *text = cli_value(args, name);
 	char with_unit[64];
 	uint64_t us;
 
 	if (!text)
-		return CLI_OK;
+		return default_us;
 	snprintf(with_unit, sizeof(with_unit), "%ss", text);
 	if (parse_duration_us(text, &us) < 0 && parse_duration_us(with_unit, &us) < 0)
-		return cli_usage(cli, "--%s: '%s' is not a time; give seconds, or 500ms, 2m, ...",
-				 name, text);
+		cli_usage(cli, "--%s: '%s' is not a time; give seconds, or 500ms, 2m, ...", name,
+			  text);
 	if (us == 0)
-		return cli_usage(cli, "--%s: the time must be longer than 0", name);
-	*ret_us = us;
-	return CLI_OK;
+		cli_usage(cli, "--%s: the time must be longer than 0", name);
+	return us;
 }

@@ -2,8 +2,14 @@
 #ifndef HF_CLI_CLI_H
 #define HF_CLI_CLI_H
 
-/* What all commands share: where to print, the exit codes, commands and their options. cli.c has
- * what they call, run.c finds the one that is meant, commands.c has the table of them. */
+/*
+ * What all commands share: where to print, the exit codes, commands and their options. cli.c has
+ * what they call, run.c finds the one that is meant, commands.c has the table of them.
+ *
+ * A command works from top to bottom. What goes wrong is said, and ends the process. So a command
+ * frees only what it gets again and again. One that has something to put back, or more to try,
+ * sets `goes_on`.
+ */
 
 #include "include/ctl.h"
 #include "include/member.h"
@@ -32,6 +38,8 @@ struct cli {
 	const char *host;	  /* ask the agent of this server; NULL: of this node */
 	struct ctl_member member; /* `host` by call_member() */
 	const char *command;	  /* "group start", for messages */
+	bool goes_on;		  /* cli_trouble() returns, and calls that fail return NULL */
+	enum cli_exit failure;	  /* of the newest trouble */
 };
 
 struct cli_option {
@@ -65,7 +73,13 @@ struct cli_command {
 };
 
 /* The whole program but for main(). */
-enum cli_exit cli_run(int argc, char **argv, FILE *in, FILE *out, FILE *err);
+_Noreturn void cli_run(char **argv, FILE *in, FILE *out, FILE *err);
+/* The same in a process of its own, which is waited for. */
+enum cli_exit cli_run_apart(char **argv, FILE *in, FILE *out, FILE *err);
+enum cli_exit cli_apart(struct cli *cli, cli_function *run, const struct cli_args *args);
+/* A file for what such a process prints; and its text, which closes it. NULL: no memory. */
+FILE *cli_capture(void);
+char *cli_captured(FILE *f);
 
 /* All commands, ended by a NULL name, and the options each of them has. */
 extern const struct cli_command cli_commands[];
@@ -77,32 +91,40 @@ static inline bool cli_has(const struct cli_args *args, const char *name)
 {
 	return cli_value(args, name);
 }
-/* Numbers and times of options; CLI_USAGE with a message naming the option. Written only if the
- * option was given. A time without unit is in seconds. */
-_must_check_ enum cli_exit cli_number(struct cli *cli, const struct cli_args *args,
-				      const char *name, uint64_t *ret_value);
-_must_check_ enum cli_exit cli_time(struct cli *cli, const struct cli_args *args, const char *name,
-				    uint64_t *ret_us);
+/* Numbers and times of options; a wrong one ends the command. A time without unit is in seconds. */
+uint64_t cli_number(struct cli *cli, const struct cli_args *args, const char *name);
+uint64_t cli_time(struct cli *cli, const struct cli_args *args, const char *name,
+		  uint64_t default_us);
 
-/* Says what went wrong, to people and with --json to programs, and returns `code`. `word` is a
+_Noreturn void cli_end(struct cli *cli, enum cli_exit code);
+/* Says what went wrong, to people and with --json to programs, and ends with `code`. `word` is a
  * stable name of the error. */
-enum cli_exit cli_fail(struct cli *cli, enum cli_exit code, const char *word, const char *format,
-		       ...) __attribute__((format(printf, 4, 5)));
+void cli_fail(struct cli *cli, enum cli_exit code, const char *word, const char *format, ...)
+	__attribute__((noreturn, format(printf, 4, 5)));
 /* A wrong command line: with a hint on --help. */
-enum cli_exit cli_usage(struct cli *cli, const char *format, ...)
-	__attribute__((format(printf, 2, 3)));
-/* Prints {"schema": 1, ...members of `object`}; takes over `object`. */
+void cli_usage(struct cli *cli, const char *format, ...)
+	__attribute__((noreturn, format(printf, 2, 3)));
+/* As cli_fail() and cli_end(), but with `goes_on` they return `code`. */
+enum cli_exit cli_trouble(struct cli *cli, enum cli_exit code, const char *word, const char *format,
+			  ...) __attribute__((format(printf, 4, 5)));
+enum cli_exit cli_give_up(struct cli *cli, enum cli_exit code);
+/* Copies of `cli` that go on after a trouble; the second one says nothing of it. */
+struct cli cli_trying(const struct cli *cli);
+struct cli cli_quietly(const struct cli *cli);
+
+/* Where a command says how far it is: with --json standard output is for the result alone. */
+static inline FILE *cli_progress(const struct cli *cli)
+{
+	return cli->json ? cli->err : cli->out;
+}
+/* Prints {"schema": 1, ...members of `object`}; takes over `object`. Returns CLI_OK. */
 enum cli_exit cli_print_json(struct cli *cli, json_t *object);
 
 /* ---- the option --watch, in status.c ---- */
 
-/* Asks once and prints to cli->out. */
-typedef enum cli_exit (*watch_picture)(struct cli *cli, const struct cli_args *args,
-				       const void *what);
-/* Shows it once; with --watch again and again, drawn over the one before, until a signal or the end
- * of the output. */
-_must_check_ enum cli_exit watch_show(struct cli *cli, const struct cli_args *args,
-				      watch_picture picture, const void *what);
+/* Shows the picture once; with --watch again and again, drawn over the one before, until a signal
+ * or the end of the output. */
+enum cli_exit watch_show(struct cli *cli, const struct cli_args *args, cli_function *picture);
 
 /* ---- the commands, each in the file of its name ---- */
 

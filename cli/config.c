@@ -52,50 +52,70 @@ void advice_print(FILE *out, const json_t *status)
 	if (!worst_us || for_us < ENOUGH_US ||
 	    could_us * 10 > field_integer(status, "timeout_us") * 7)
 		return;
-	fputs("In the last ", out);
-	text_put_time(out, for_us);
-	fputs(" no heartbeat came more than ", out);
-	text_put_time(out, worst_us);
 	fprintf(out,
-		" after the one before it.\nFailures could be detected faster: detection_time = "
-		"\"%lldms\"\n\n",
-		(long long)could_us / 1000);
+		"In the last %s no heartbeat came more than %s after the one before it.\n"
+		"Failures could be detected faster: detection_time = \"%lldms\"\n\n",
+		text_time(for_us), text_time(worst_us), (long long)could_us / 1000);
 }
 
 /* Prints what this node has measured, if detection_time could be much shorter. */
 static void advise_detection(const struct cli *cli)
 {
-	_cleanup_json_ json_t *status = NULL;
-	struct cli quiet = call_quietly(cli);
+	struct cli quiet = cli_quietly(cli);
 
-	if (call_status(&quiet, &status) == CLI_OK)
-		advice_print(cli->out, status);
-	(void)fflush(cli->out);
+	advice_print(cli->out, call_status(&quiet));
 }
 
 /* ---- check, import, show ---- */
+
+/* `hash` NULL: of what is in force. It comes in parts. */
+static char *get_text(struct cli *cli, const char *hash)
+{
+	static const size_t room = CONFIG_TEXT_MAX + 1;
+	char *all = calloc(1, room);
+	size_t at = 0, total = 1;
+
+	if (!all)
+		(void)cli_trouble(cli, CLI_FAILED, "Error", "%s", strerror(errno));
+	while (all && at < total) {
+		_cleanup_json_ json_t *reply =
+			call_agent(cli, "ConfigGet",
+				   json_pack("{s:s*, s:I}", "hash", hash, "offset", (json_int_t)at),
+				   CALL_TIMEOUT_US);
+		const char *text = field_string(reply, "text");
+
+		total = (size_t)field_integer(reply, "total");
+		if (!*text || total >= room || at + strlen(text) >= room) {
+			if (reply)
+				(void)cli_trouble(cli, CLI_FAILED, "BadMessage",
+						  "the answer of holdfastd is incomplete");
+			free(all);
+			return NULL;
+		}
+		at = (size_t)(stpcpy(all + at, text) - all);
+	}
+	return all;
+}
 
 /* What holdfastd here runs with, as a file for another program. -1: none runs, or this user may not
  * read it. */
 static int open_present(const struct cli *cli)
 {
-	_cleanup_free_ char *text = NULL;
-	struct cli quiet = call_quietly(cli);
-	size_t n = 0;
-	int fd = -1;
+	struct cli quiet = cli_quietly(cli);
+	_cleanup_free_ char *text = get_text(&quiet, NULL);
+	int fd = text ? file_in_memory("present", text, strlen(text)) : -1;
 
-	if (config_get_text(&quiet, &text, &n) == CLI_OK)
-		fd = file_in_memory("present", text, n);
 	return fd >= 0 && fcntl(fd, F_SETFD, 0) == 0 ? fd : -1;
 }
 
 enum cli_exit cli_config_check(struct cli *cli, const struct cli_args *args)
 {
 	const char *how = cli->json ? "--json" : cli_has(args, "print") ? "--print" : NULL;
-	char file[TOOL_FILE_SIZE], present[32];
-	char *argv[] = {(char *)TOOL, (char *)"check", file, (char *)how, NULL, NULL};
-	enum cli_exit code = tool_file(cli, args->arg[0], file);
-	int fd = code == CLI_OK ? open_present(cli) : -1;
+	char *argv[] = {
+		(char *)TOOL, (char *)"check", tool_file(cli, args->arg[0]), (char *)how, NULL,
+		NULL};
+	int fd = open_present(cli);
+	char present[32];
 
 	if (fd >= 0) {
 		(void)snprintf(present, sizeof present, "/proc/self/fd/%d", fd);
@@ -104,169 +124,92 @@ enum cli_exit cli_config_check(struct cli *cli, const struct cli_args *args)
 	}
 	if (fd >= 0 && !how)
 		advise_detection(cli);
-	return code == CLI_OK ? tool_exec(cli, argv, NULL) : code;
+	tool_exec(cli, argv, NULL);
 }
 
-/* Runs the program of the import with `argv`, of which `n` are set, and with the files. */
-static enum cli_exit run_import(struct cli *cli, const struct cli_args *args, char **argv, size_t n)
+/* Becomes the program of the import: with `words`, the options that take no argument, and the
+ * files. */
+static _Noreturn void run_import(struct cli *cli, const struct cli_args *args,
+				 const char *const *words)
 {
+	const char *argv[CLI_OPTIONS_MAX + CLI_ARGS_MAX] = {"holdfast-import"};
+	char flags[CLI_OPTIONS_MAX][32];
+	size_t n = 1;
+
 	if (access("/usr/bin/python3", X_OK) < 0)
-		return cli_fail(cli, CLI_FAILED, "NoPython",
-				"%s needs Python. To install it: apt install python3",
-				cli->command);
+		cli_fail(cli, CLI_FAILED, "NoPython",
+			 "%s needs Python. To install it: apt install python3", cli->command);
+	while (*words)
+		argv[n++] = *words++;
+	for (size_t i = 0; args->options[i].name; i++) {
+		(void)snprintf(flags[i], sizeof flags[i], "--%s", args->options[i].name);
+		if (args->value[i] && !args->options[i].argument)
+			argv[n++] = flags[i];
+	}
 	if (cli->json)
-		argv[n++] = (char *)"--json";
-	argv[n++] = (char *)"--";
-	for (size_t i = 0; i < CLI_ARGS_MAX && args->arg[i]; i++)
-		argv[n++] = (char *)(uintptr_t)args->arg[i];
-	return tool_exec(cli, argv, NULL);
+		argv[n++] = "--json";
+	argv[n++] = "--";
+	memcpy(argv + n, args->arg, sizeof args->arg);
+	tool_exec(cli, (char **)argv, NULL);
 }
 
 enum cli_exit cli_import(struct cli *cli, const struct cli_args *args)
 {
 	const char *output = cli_value(args, "output");
-	char out[TOOL_FILE_SIZE];
-	char *argv[CLI_ARGS_MAX + 7] = {(char *)"holdfast-import"};
-	size_t n = 1;
 
-	if (output && tool_file(cli, output, out) != CLI_OK)
-		return CLI_USAGE;
-	if (output) {
-		argv[n++] = (char *)"--output";
-		argv[n++] = out;
-	}
-	if (cli_has(args, "stopped"))
-		argv[n++] = (char *)"--stopped";
-	return run_import(cli, args, argv, n);
+	run_import(cli, args,
+		   (const char *[]){output ? "--output" : NULL,
+				    output ? tool_file(cli, output) : NULL, NULL});
 }
 
 enum cli_exit cli_beside(struct cli *cli, const struct cli_args *args)
 {
-	char *argv[CLI_ARGS_MAX + 8] = {(char *)"holdfast-import", (char *)"--beside"};
+	uint64_t us = cli_time(cli, args, "for", 0);
 	char seconds[32];
-	uint64_t us = 0;
-	size_t n = 2;
 
-	if (cli_time(cli, args, "for", &us) != CLI_OK)
-		return CLI_USAGE;
-	if (cli_has(args, "for")) {
-		(void)snprintf(seconds, sizeof seconds, "%.3f", (double)us / 1e6);
-		argv[n++] = (char *)"--for";
-		argv[n++] = seconds;
-	}
-	if (cli_has(args, "run-checks"))
-		argv[n++] = (char *)"--run-checks";
-	return run_import(cli, args, argv, n);
+	(void)snprintf(seconds, sizeof seconds, "%.3f", (double)us / 1e6);
+	run_import(cli, args, (const char *[]){"--beside", us ? "--for" : NULL, seconds, NULL});
 }
 
 enum cli_exit cli_changeover(struct cli *cli, const struct cli_args *args)
 {
-	char *argv[CLI_ARGS_MAX + 10] = {(char *)"holdfast-import", (char *)"--changeover",
-					 (char *)"--socket", (char *)(uintptr_t)cli->socket};
-	size_t n = 4;
-
-	if (cli_has(args, "back"))
-		argv[n++] = (char *)"--back";
-	if (cli_has(args, "dry-run"))
-		argv[n++] = (char *)"--dry-run";
-	if (cli_has(args, "yes"))
-		argv[n++] = (char *)"--yes";
-	return run_import(cli, args, argv, n);
+	run_import(cli, args, (const char *[]){"--changeover", "--socket", cli->socket, NULL});
 }
 
 enum cli_exit cli_config_show(struct cli *cli, const struct cli_args *)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US, &reply);
+	json_t *reply = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US);
 
-	if (code != CLI_OK)
-		return code;
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
+		return cli_print_json(cli, reply);
 	text_put_lines(cli->out, field_string(reply, "text"));
 	return CLI_OK;
 }
 
-/* ---- export ---- */
+/* ---- changes by other commands; export ---- */
 
-static enum cli_exit get_parts(struct cli *cli, const char *hash, FILE *to)
-{
-	size_t at = 0, total = 1;
-
-	while (at < total) {
-		_cleanup_json_ json_t *reply = NULL;
-		const char *text;
-		enum cli_exit code =
-			call_agent(cli, "ConfigGet",
-				   json_pack("{s:s*, s:I}", "hash", hash, "offset", (json_int_t)at),
-				   CALL_TIMEOUT_US, &reply);
-
-		if (code != CLI_OK)
-			return code;
-		text = field_string(reply, "text");
-		total = (size_t)field_integer(reply, "total");
-		if (!*text || total > CONFIG_TEXT_MAX)
-			return cli_fail(cli, CLI_FAILED, "BadMessage",
-					"the answer of holdfastd is incomplete");
-		at += strlen(text);
-		fputs(text, to);
-	}
-	return CLI_OK;
-}
-
-/* `hash` NULL: of what is in force. */
-static enum cli_exit get_text(struct cli *cli, const char *hash, char **ret, size_t *ret_n)
-{
-	FILE *to = open_memstream(ret, ret_n);
-	enum cli_exit code;
-
-	if (!to)
-		return cli_fail(cli, CLI_FAILED, "Error", "%s", strerror(errno));
-	code = get_parts(cli, hash, to);
-	if (fclose(to) != 0 && code == CLI_OK)
-		code = cli_fail(cli, CLI_FAILED, "Error", "%s", strerror(errno));
-	return code;
-}
-
-enum cli_exit config_get_text(struct cli *cli, char **ret, size_t *ret_n)
-{
-	return get_text(cli, NULL, ret, ret_n);
-}
-
-enum cli_exit config_ask_changed(struct cli *cli, const char *word, const char *key,
-				 const char *value, json_t **ret)
+json_t *config_ask_changed(struct cli *cli, const char *word, const char *key, const char *value)
 {
 	char *argv[] = {(char *)TOOL, (char *)(uintptr_t)word, NULL};
-	_cleanup_json_ json_t *input = NULL;
-	_cleanup_free_ char *text = NULL;
-	size_t n = 0;
-	enum cli_exit code = config_get_text(cli, &text, &n);
+	_cleanup_free_ char *text = get_text(cli, NULL);
 
-	if (code != CLI_OK)
-		return code;
-	input = json_pack("{s:s, s:s}", "text", text, key, value);
-	return tool_ask(cli, argv, input, ret);
+	return tool_ask(cli, argv, json_pack("{s:s, s:s}", "text", text, key, value));
 }
 
-enum cli_exit config_apply_text(const struct cli *cli, const char *text)
+void config_apply_text(struct cli *cli, const char *text)
 {
-	char *argv[] = {(char *)"holdfast",
-			(char *)"config",
-			(char *)"apply",
-			(char *)"/dev/stdin",
-			(char *)"--yes",
-			(char *)"--socket",
-			(char *)(uintptr_t)cli->socket,
-			cli->host ? (char *)"--host" : NULL,
-			(char *)(uintptr_t)cli->host,
-			NULL};
+	const char *argv[] = {"holdfast", "config",   "apply",	   "/dev/stdin",
+			      "--yes",	  "--socket", cli->socket, cli->host ? "--host" : NULL,
+			      cli->host,  NULL};
 	_cleanup_close_ int in = file_in_memory("holdfast-changed", text, strlen(text));
 	_cleanup_close_ int silence = cli->json ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
 	int r;
 
 	fflush(cli->out);
-	r = in < 0 ? in : program_complete(argv, in, silence < 0 ? STDOUT_FILENO : silence, -1);
-	return r < 0 ? CLI_FAILED : (enum cli_exit)r;
+	r = in < 0 ? in
+		   : program_complete((char **)argv, in, silence < 0 ? STDOUT_FILENO : silence, -1);
+	if (r != 0)
+		cli_end(cli, r < 0 ? CLI_FAILED : (enum cli_exit)r);
 }
 
 static int write_text(const char *path, bool replace, const char *text, size_t n)
@@ -286,78 +229,54 @@ static int write_text(const char *path, bool replace, const char *text, size_t n
 
 enum cli_exit cli_config_export(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_free_ char *text = NULL;
+	_cleanup_free_ char *text = get_text(cli, NULL);
 	const char *path = args->arg[0];
-	size_t n = 0;
-	enum cli_exit code = config_get_text(cli, &text, &n);
-	int r;
+	size_t n = text ? strlen(text) : 0;
+	int r = write_text(path, cli_has(args, "yes"), text, n);
 
-	if (code != CLI_OK)
-		return code;
-	r = write_text(path, cli_has(args, "yes"), text, n);
 	if (r == -EEXIST)
-		return cli_fail(cli, CLI_FAILED, "Exists", "'%s' exists. To replace it: --yes",
-				path);
+		cli_fail(cli, CLI_FAILED, "Exists", "'%s' exists. To replace it: --yes", path);
 	if (r < 0)
-		return cli_fail(cli, CLI_FAILED, "Error", "%s: %s", path, strerror(-r));
+		cli_fail(cli, CLI_FAILED, "Error", "%s: %s", path, strerror(-r));
 	if (cli->json)
-		return cli_print_json(
-			cli, json_pack("{s:s, s:I}", "file", path, "bytes", (json_int_t)n));
+		cli_print_json(cli, json_pack("{s:s, s:I}", "file", path, "bytes", (json_int_t)n));
 	return CLI_OK;
 }
 
 /* ---- diff ---- */
 
-static enum cli_exit get_resolved(struct cli *cli, const char *host, json_t **ret)
-{
-	struct cli other = *cli;
-
-	other.host = host;
-	return call_agent(&other, "GetConfig", NULL, CALL_TIMEOUT_US, ret);
-}
-
-static enum cli_exit compare(struct cli *cli, const char *from, const char *to, json_t **ret_lines)
+static json_t *compare(struct cli *cli, const char *from, const char *to)
 {
 	char *argv[] = {(char *)TOOL, (char *)"diff", NULL};
-	_cleanup_json_ json_t *input = json_pack("{s:s, s:s}", "from", from, "to", to);
-	_cleanup_json_ json_t *answer = NULL;
-	enum cli_exit code = tool_ask(cli, argv, input, &answer);
 
-	if (code == CLI_OK)
-		*ret_lines = json_incref(json_object_get(answer, "differences"));
-	return code;
+	return json_object_get(tool_ask(cli, argv, json_pack("{s:s, s:s}", "from", from, "to", to)),
+			       "differences");
 }
 
-enum cli_exit config_compare_prepared(struct cli *cli, const char *hash, json_t **ret_lines)
+json_t *config_compare_prepared(struct cli *cli, const char *hash)
 {
-	_cleanup_free_ char *from = NULL, *to = NULL;
-	_cleanup_json_ json_t *resolved = NULL;
-	struct cli quiet = call_quietly(cli);
-	enum cli_exit code;
-	size_t n = 0;
+	_cleanup_free_ char *to = get_text(cli, hash), *from = to ? get_text(cli, NULL) : NULL;
+	const json_t *resolved;
 
-	code = get_text(cli, hash, &to, &n);
-	if (code == CLI_OK && get_text(&quiet, NULL, &from, &n) != CLI_OK) /* it is not UTF-8 */
-		code = get_resolved(cli, cli->host, &resolved);
-	if (code != CLI_OK)
-		return code;
-	return compare(cli, resolved ? field_string(resolved, "text") : from, to, ret_lines);
+	if (!to || from)
+		return from ? compare(cli, from, to) : NULL;
+	resolved = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US); /* the text is not UTF-8 */
+	return resolved ? compare(cli, field_string(resolved, "text"), to) : NULL;
 }
 
-static enum cli_exit compare_with(struct cli *cli, const char *name, const char *own,
+static enum cli_exit compare_with(const struct cli *cli, const char *name, const char *own,
 				  json_t *result)
 {
-	_cleanup_json_ json_t *theirs = NULL, *lines = NULL;
-	enum cli_exit code = get_resolved(cli, name, &theirs);
+	struct cli other = cli_trying(cli);
+	json_t *theirs, *lines;
 
-	if (code == CLI_OK)
-		code = compare(cli, own, field_string(theirs, "text"), &lines);
-	if (code != CLI_OK)
-		return code;
+	other.host = name;
+	theirs = call_agent(&other, "GetConfig", NULL, CALL_TIMEOUT_US);
+	lines = theirs ? compare(&other, own, field_string(theirs, "text")) : NULL;
 	(void)json_object_set(result, name, lines);
 	for (size_t i = 0; !cli->json && i < json_array_size(lines); i++)
 		text_print(cli->out, "%s: %s\n", name, json_string_value(json_array_get(lines, i)));
-	return CLI_OK;
+	return other.failure;
 }
 
 /* Exit code 0: no difference, 1: there are some. */
@@ -385,24 +304,19 @@ static enum cli_exit diff_all(struct cli *cli, const char *only, const char *own
 
 enum cli_exit cli_config_diff(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *own = NULL, *status = NULL, *result = json_object();
+	json_t *status = call_status(cli), *result = json_object(), *own;
 	const char *only = args->arg[0];
-	enum cli_exit code = call_status(cli, &status), written;
+	enum cli_exit code;
 
-	if (code != CLI_OK)
-		return code;
 	if (only && !field_find(status, "servers", only))
-		return cli_fail(cli, CLI_FAILED, "NoSuchServer", "there is no node '%s'", only);
-	code = get_resolved(cli, cli->host, &own);
-	if (code != CLI_OK)
-		return code;
+		cli_fail(cli, CLI_FAILED, "NoSuchServer", "there is no node '%s'", only);
+	own = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US);
 	if (field_bool(own, "hidden"))
 		fputs("holdfast: values that may be secrets are not compared: this user may not "
 		      "change the configuration\n",
 		      cli->err);
 	code = diff_all(cli, only, field_string(own, "text"), status, result);
-	if (!cli->json)
-		return code;
-	written = cli_print_json(cli, json_pack("{s:O}", "differences", result));
-	return written == CLI_OK ? code : written;
+	if (cli->json)
+		cli_print_json(cli, json_pack("{s:O}", "differences", result));
+	return code;
 }

@@ -7,7 +7,7 @@
 #include "include/disk.h"
 #include "util/parse.h"
 
-#include <dirent.h>
+#include <glob.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,55 +16,49 @@
 #define ARGUMENT (PATH_MAX + 16)
 
 /* `more`: NAME=VALUE, ended by NULL. */
-static enum cli_exit ask(struct cli *cli, const char *action, const char *device,
-			 const char *const more[], json_t **ret)
+static json_t *ask(struct cli *cli, const char *action, const char *device,
+		   const char *const more[])
 {
 	char which[ARGUMENT];
 	char *argv[8] = {(char *)DISK_PROGRAM, (char *)action, which};
 
 	if (cli->host)
-		return cli_usage(cli, "--host: disks are prepared on the node itself");
+		cli_usage(cli, "--host: disks are prepared on the node itself");
 	if (geteuid() != 0)
-		return cli_fail(cli, CLI_DENIED, "Denied", "only root may read and write disks");
+		cli_fail(cli, CLI_DENIED, "Denied", "only root may read and write disks");
 	(void)snprintf(which, sizeof which, "device=%s", device);
 	for (size_t i = 0; more && more[i]; i++)
 		argv[3 + i] = (char *)more[i];
-	return tool_ask(cli, argv, NULL, ret);
+	return tool_ask(cli, argv, NULL);
 }
 
 /* ---- init, wipe ---- */
 
-static enum cli_exit check_name(struct cli *cli, const char *option, const char *name)
+/* As "option=NAME". */
+static void read_name(struct cli *cli, const struct cli_args *args, const char *option,
+		      const char *fallback, char ret[64])
 {
-	return parse_name(name) >= 0
-		       ? CLI_OK
-		       : cli_usage(cli, "--%s: '%s' is not a name: up to 31 letters, digits, _ - .",
-				   option, name);
+	const char *name = cli_value(args, option);
+
+	if (name && parse_name(name) < 0)
+		cli_usage(cli, "--%s: '%s' is not a name: up to 31 letters, digits, _ - .", option,
+			  name);
+	(void)snprintf(ret, 64, "%s=%s", option, name ? name : fallback);
 }
 
 enum cli_exit cli_disk_init(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *made = NULL;
-	const char *device = args->arg[0], *name = cli_value(args, "name");
-	const char *cluster = cli_value(args, "cluster");
-	char names[2][64];
-	const char *more[4] = {names[0]};
-	enum cli_exit code = name ? check_name(cli, "name", name) : CLI_OK;
+	char name[64], cluster[64];
+	const char *more[] = {name, cluster, cli_has(args, "force") ? "force=true" : NULL, NULL};
+	const char *device = args->arg[0];
+	json_t *made;
 
-	if (code == CLI_OK && cluster)
-		code = check_name(cli, "cluster", cluster);
-	if (code != CLI_OK)
-		return code;
-	(void)snprintf(names[0], sizeof names[0], "name=%s", name ? name : NAME);
-	(void)snprintf(names[1], sizeof names[1], "cluster=%s", cluster ? cluster : "");
-	more[1] = names[1];
-	more[2] = cli_has(args, "force") ? "force=true" : NULL;
-	code = ask(cli, "init", device, more, &made);
-	if (code != CLI_OK)
-		return code;
+	read_name(cli, args, "name", NAME, name);
+	read_name(cli, args, "cluster", "", cluster);
+	made = ask(cli, "init", device, more);
 	if (cli->json) {
 		(void)json_object_set_new(made, "device", json_string(device));
-		return cli_print_json(cli, json_incref(made));
+		return cli_print_json(cli, made);
 	}
 	text_print(cli->out,
 		   "%s is the quorum disk of cluster %s now. Its line for holdfast.conf, on all "
@@ -77,11 +71,7 @@ enum cli_exit cli_disk_init(struct cli *cli, const struct cli_args *args)
 
 enum cli_exit cli_disk_wipe(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *done = NULL;
-	enum cli_exit code = ask(cli, "wipe", args->arg[0], NULL, &done);
-
-	if (code != CLI_OK)
-		return code;
+	(void)ask(cli, "wipe", args->arg[0], NULL);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s}", "device", args->arg[0]));
 	text_print(cli->out, "%s is no quorum disk any more\n", args->arg[0]);
@@ -90,59 +80,42 @@ enum cli_exit cli_disk_wipe(struct cli *cli, const struct cli_args *args)
 
 /* ---- status, dump ---- */
 
-static enum cli_exit show_one(struct cli *cli, const char *action, const char *device,
-			      json_t *disks)
+static void show_one(struct cli *cli, const char *action, const char *device, json_t *disks)
 {
 	const struct render render = {.out = cli->out, .color = cli->color};
-	json_t *disk = NULL;
-	enum cli_exit code = ask(cli, action, device, NULL, &disk);
+	json_t *disk = ask(cli, action, device, NULL);
 
-	if (code != CLI_OK)
-		return code;
+	if (!disk)
+		return;
 	(void)json_object_set_new(disk, "device", json_string(device));
 	if (!cli->json)
 		render_disk(&render, disk);
 	(void)json_array_append_new(disks, disk);
-	return CLI_OK;
-}
-
-static int is_shown(const struct dirent *entry)
-{
-	return entry->d_name[0] != '.';
 }
 
 /* The quorum disks that udev has found. */
-static enum cli_exit show_all(struct cli *cli, const char *action, json_t *disks)
+static void show_all(struct cli *cli, const char *action, json_t *disks)
 {
-	enum cli_exit worst = CLI_OK;
-	struct dirent **links = NULL;
-	int n = scandir(LINKS, &links, is_shown, alphasort);
+	glob_t links;
 
-	for (int i = 0; i < n; i++) {
-		char device[sizeof LINKS + sizeof links[i]->d_name + 1];
-		enum cli_exit code;
-
-		(void)snprintf(device, sizeof device, LINKS "/%s", links[i]->d_name);
-		code = show_one(cli, action, device, disks);
-		worst = worst == CLI_OK ? code : worst;
-		free(links[i]);
-	}
-	free(links);
-	return n > 0 ? worst
-		     : cli_fail(cli, CLI_FAILED, "NoDisk",
-				"there is no quorum disk in " LINKS
-				". Name the device, as in 'holdfast disk status /dev/sdb1'");
+	if (glob(LINKS "/*", 0, NULL, &links) != 0)
+		cli_fail(cli, CLI_FAILED, "NoDisk",
+			 "there is no quorum disk in " LINKS
+			 ". Name the device, as in 'holdfast disk status /dev/sdb1'");
+	cli->goes_on = true;
+	for (size_t i = 0; i < links.gl_pathc; i++)
+		show_one(cli, action, links.gl_pathv[i], disks);
 }
 
 enum cli_exit cli_disk_show(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *disks = json_array();
-	const char *action = args->with, *device = args->arg[0];
-	enum cli_exit code =
-		device ? show_one(cli, action, device, disks) : show_all(cli, action, disks);
+	json_t *disks = json_array();
 
-	if (!cli->json || json_array_size(disks) == 0)
-		return code;
-	(void)cli_print_json(cli, json_pack("{s:O}", "disks", disks));
-	return code;
+	if (args->arg[0])
+		show_one(cli, args->with, args->arg[0], disks);
+	else
+		show_all(cli, args->with, disks);
+	if (cli->json && json_array_size(disks) > 0)
+		cli_print_json(cli, json_pack("{s:O}", "disks", disks));
+	return cli->failure;
 }

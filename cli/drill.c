@@ -56,7 +56,7 @@ struct drill {
 
 static void say(struct drill *d, bool ok, const char *what, const char *detail)
 {
-	FILE *f = d->cli->json ? d->cli->err : d->cli->out;
+	FILE *f = cli_progress(d->cli);
 
 	d->n++;
 	d->failed |= !ok;
@@ -149,16 +149,16 @@ static bool find_monitor(struct drill *d)
 /* What the same code says will happen. A move goes where the cluster says, so it needs none. */
 static bool predict(struct drill *d)
 {
-	_cleanup_json_ json_t *answer = NULL;
 	char place[2 * sizeof d->from];
-	const json_t *group;
+	const json_t *answer, *group;
 
 	if (!ways[d->way].fault) {
 		copy(d->expected, sizeof d->expected, d->args->arg[1] ? d->args->arg[1] : "");
 		return true;
 	}
 	snprintf(place, sizeof place, "%s%s%s", d->monitor, *d->monitor ? "@" : "", d->from);
-	if (tool_foresee(d->cli, ways[d->way].fault, place, &answer) != CLI_OK) {
+	answer = tool_foresee(d->cli, ways[d->way].fault, place);
+	if (!answer) {
 		say(d, false, "what will happen can be simulated", "");
 		return false;
 	}
@@ -171,43 +171,36 @@ static bool predict(struct drill *d)
 
 static bool confirmed(struct drill *d)
 {
-	char question[192];
-
-	snprintf(question, sizeof question, "Group %s will be interrupted on %s. Continue",
-		 d->group, d->from);
-	if (!cli_has(d->args, "yes") && confirm_ask(d->cli, "--yes", question) != CLI_OK)
-		d->failed = true;
+	d->failed |= confirm(d->cli, d->args, "Group %s will be interrupted on %s. Continue",
+			     d->group, d->from) != CLI_OK;
 	return !d->failed;
 }
 
 /* ---- the fault ---- */
 
-static bool answered(struct drill *d, enum cli_exit code, const json_t *reply, const char *what)
+static bool answered(struct drill *d, bool ok, const json_t *reply, const char *what)
 {
-	say(d, code == CLI_OK, what, code == CLI_OK ? field_string(reply, "answer") : "refused");
-	return code == CLI_OK;
+	say(d, ok, what, ok ? field_string(reply, "answer") : "refused");
+	return ok;
 }
 
 static bool call(struct drill *d, const char *method, json_t *parameters, const char *what)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code = call_agent(d->cli, method, parameters, DRILL_TIMEOUT_US, &reply);
+	const json_t *reply = call_agent(d->cli, method, parameters, DRILL_TIMEOUT_US);
 
-	return answered(d, code, reply, what);
+	return answered(d, reply != NULL, reply, what);
 }
 
 static bool reach_node(struct drill *d)
 {
-	const json_t *server = field_find(d->before, "servers", d->from);
 	char error[CTL_HOST_ERROR_SIZE] = "";
-	enum cli_exit code = CLI_OK;
 	int r = 0;
 
-	if (field_bool(server, "self"))
-		code = call_connect(d->cli, &d->client);
+	if (field_bool(field_find(d->before, "servers", d->from), "self"))
+		d->client = call_connect(d->cli);
 	else
 		r = ctl_client_connect_host(d->cli->socket, d->from, error, &d->client);
-	if (code != CLI_OK || r < 0)
+	if (!d->client)
 		say(d, false, "the node can be given commands", *error ? error : strerror(-r));
 	return !d->failed;
 }
@@ -222,18 +215,16 @@ static json_t *fault_parameters(const struct drill *d)
 /* One that is to be mended. */
 static bool make_fault(struct drill *d)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	json_t *parameters = fault_parameters(d);
+	json_t *parameters = fault_parameters(d), *reply = NULL;
 	int r;
 
-	if (!reach_node(d)) {
-		json_decref(parameters);
+	if (!reach_node(d))
 		return false;
-	}
 	(void)json_object_set_new(parameters, "while_connected", json_true());
 	r = ctl_client_call(d->client, ways[d->way].method, parameters, DRILL_TIMEOUT_US, &reply);
-	return answered(d, r < 0 ? call_failed(d->cli, d->client, r) : CLI_OK, reply,
-			ways[d->way].begun);
+	if (r < 0)
+		(void)call_failed(d->cli, d->client, r);
+	return answered(d, r >= 0, reply, ways[d->way].begun);
 }
 
 static bool begin_fault(struct drill *d)
@@ -271,9 +262,9 @@ static bool watch(struct drill *d, ha_time ordered)
 	ha_time last_good = ordered, until = ha_time_add(clock_boot(), d->timeout_us);
 
 	while (ha_time_before(clock_boot(), until)) {
-		_cleanup_json_ json_t *status = NULL;
+		_cleanup_json_ json_t *status = call_status(d->cli);
 
-		if (call_status(d->cli, &status) != CLI_OK) {
+		if (!status) {
 			say(d, false, "holdfastd answers", "run the drill on another node");
 			return false;
 		}
@@ -310,10 +301,10 @@ static uint64_t recorded(const struct drill *d, struct ctl_client *client)
 static void take_record(struct drill *d)
 {
 	ha_time until = ha_time_add(clock_boot(), RECORD_TIMEOUT_US);
-	_cleanup_client_ struct ctl_client *client = NULL;
+	_cleanup_client_ struct ctl_client *client = call_connect(d->cli);
 	uint64_t outage_us = 0;
 
-	if (call_connect(d->cli, &client) != CLI_OK)
+	if (!client)
 		return;
 	while (!(outage_us = recorded(d, client)) && ha_time_before(clock_boot(), until))
 		(void)poll(NULL, 0, POLL_MS);
@@ -341,7 +332,7 @@ static void check_others(struct drill *d, const json_t *status)
 
 static void check_result(struct drill *d)
 {
-	_cleanup_json_ json_t *status = NULL;
+	const json_t *status;
 	char detail[128];
 
 	take_record(d);
@@ -350,7 +341,8 @@ static void check_result(struct drill *d)
 	if (d->expected[0])
 		say(d, strcmp(d->expected, d->to) == 0, "it runs on the expected node",
 		    d->expected);
-	if (call_status(d->cli, &status) == CLI_OK)
+	status = call_status(d->cli);
+	if (status)
 		check_others(d, status);
 }
 
@@ -361,10 +353,9 @@ static bool server_online(struct drill *d)
 	ha_time until = ha_time_add(clock_boot(), d->timeout_us);
 
 	while (ha_time_before(clock_boot(), until)) {
-		_cleanup_json_ json_t *status = NULL;
+		_cleanup_json_ json_t *status = call_status(d->cli);
 
-		if (call_status(d->cli, &status) == CLI_OK &&
-		    field_is(field_find(status, "servers", d->from), "status", "Online")) {
+		if (field_is(field_find(status, "servers", d->from), "status", "Online")) {
 			say(d, true, "the node is online", d->from);
 			return true;
 		}
@@ -384,8 +375,9 @@ static void end_fault(struct drill *d)
 		return;
 	r = ctl_client_call(d->client, ways[d->way].undo, fault_parameters(d), DRILL_TIMEOUT_US,
 			    &reply);
-	(void)answered(d, r == -EREMOTEIO ? call_failed(d->cli, d->client, r) : CLI_OK, reply,
-		       ways[d->way].undone);
+	if (r == -EREMOTEIO)
+		(void)call_failed(d->cli, d->client, r);
+	(void)answered(d, r != -EREMOTEIO, reply, ways[d->way].undone);
 	d->client = ctl_client_free(d->client);
 	if (d->way == WAY_SERVER)
 		(void)server_online(d);
@@ -413,14 +405,12 @@ static void move_back(struct drill *d)
 
 /* ---- the whole ---- */
 
-static enum cli_exit choose_way(struct drill *d)
+static enum drill_way choose_way(struct cli *cli, const char *by)
 {
-	const char *by = cli_value(d->args, "by");
-
-	for (d->way = WAY_MOVE; d->way < WAY_COUNT_; d->way++)
-		if (strcmp(by ? by : "move", ways[d->way].name) == 0)
-			return CLI_OK;
-	return cli_usage(d->cli, "--by is move, monitor, server or hand, not '%s'", by);
+	for (enum drill_way way = WAY_MOVE; way < WAY_COUNT_; way++)
+		if (strcmp(by ? by : "move", ways[way].name) == 0)
+			return way;
+	cli_usage(cli, "--by is move, monitor, server or hand, not '%s'", by);
 }
 
 static void play(struct drill *d)
@@ -439,19 +429,14 @@ static void play(struct drill *d)
 
 enum cli_exit cli_drill(struct cli *cli, const struct cli_args *args)
 {
-	struct drill d = {.cli = cli, .args = args, .group = args->arg[0]};
-	uint64_t timeout_us = DRILL_TIMEOUT_US;
-	enum cli_exit code = choose_way(&d);
+	struct drill d = {.cli = cli, .args = args, .group = args->arg[0], .steps = json_array()};
+	enum cli_exit code = CLI_OK;
 
-	if (code == CLI_OK)
-		code = cli_time(cli, args, "timeout", &timeout_us);
+	d.way = choose_way(cli, cli_value(args, "by"));
+	d.timeout_us = cli_time(cli, args, "timeout", DRILL_TIMEOUT_US);
 	call_member(cli, cli->err);
-	if (code == CLI_OK)
-		code = call_status(cli, &d.before);
-	if (code != CLI_OK)
-		return code;
-	d.steps = json_array();
-	d.timeout_us = timeout_us;
+	d.before = call_status(cli);
+	cli->goes_on = true;
 	play(&d);
 	if (cli->json)
 		code = cli_print_json(cli, json_pack("{s:s, s:b, s:s, s:s, s:I, s:O}", "group",
@@ -460,7 +445,5 @@ enum cli_exit cli_drill(struct cli *cli, const struct cli_args *args)
 						     (json_int_t)d.outage_us, "steps", d.steps));
 	else
 		fprintf(cli->out, "\nThe drill %s.\n", d.failed ? "failed" : "succeeded");
-	json_decref(d.steps);
-	json_decref(d.before);
 	return d.failed ? CLI_FAILED : code;
 }

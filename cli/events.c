@@ -50,9 +50,8 @@ static void print_event(struct cli *cli, const json_t *event)
 	size_t level = severity_of(severity);
 	enum text_color color = level < SEVERITIES ? severities[level].color : TEXT_BAD;
 
-	fprintf(cli->out, "%6lld  ", field_integer(event, "number"));
-	text_put_clock(cli->out, field_integer(event, "here_wall_us"), true);
-	fputs("  ", cli->out);
+	fprintf(cli->out, "%6lld  %s  ", field_integer(event, "number"),
+		text_clock_ms(field_integer(event, "here_wall_us")));
 	text_print_color(cli->out, cli->color, color, "%-7s", severity);
 	text_print(cli->out, "  %-10s  %s\n", field_string(event, "origin"),
 		   field_string(event, "message"));
@@ -120,9 +119,10 @@ static void tell_clocks(struct cli *cli, const struct origin origins[ORIGINS_MAX
 
 		if (us > -CLOCK_WRONG_US && us < CLOCK_WRONG_US)
 			continue;
-		text_print(cli->err, "holdfast: the clock of node %s is ", origins[i].name);
-		text_put_time(cli->err, us < 0 ? us_between(us, 0) : us);
-		text_print(cli->err, " %s. The times shown are by the clock of this node\n",
+		text_print(cli->err,
+			   "holdfast: the clock of node %s is %s %s. The times shown are by the "
+			   "clock of this node\n",
+			   origins[i].name, text_time(us < 0 ? us_between(us, 0) : us),
 			   us < 0 ? "behind" : "ahead");
 	}
 }
@@ -149,23 +149,20 @@ static void print_in_order(struct cli *cli, const json_t *events)
 }
 
 /* As they come, or `past`: those that there were. */
-static enum cli_exit print_events(struct cli *cli, const json_t *events, bool past)
+static void print_events(struct cli *cli, const json_t *events, bool past)
 {
-	enum cli_exit code = CLI_OK;
-
 	if (past && !cli->json)
 		print_in_order(cli, events);
-	for (size_t i = 0; i < json_array_size(events) && code == CLI_OK; i++) {
+	for (size_t i = 0; i < json_array_size(events); i++) {
 		json_t *event = json_array_get(events, i);
 
 		if (cli->json)
-			code = cli_print_json(cli, json_incref(event));
+			cli_print_json(cli, json_incref(event));
 		else if (!past)
 			print_event(cli, event);
 	}
 	if (fflush(cli->out) != 0)
-		return CLI_FAILED; /* nobody reads any more */
-	return code;
+		cli_end(cli, CLI_FAILED); /* nobody reads any more */
 }
 
 /* What was found so far, page by page. */
@@ -183,114 +180,100 @@ static uint64_t number_at(const json_t *events, size_t i)
 	return number > 0 ? (uint64_t)number : 0;
 }
 
-static enum cli_exit get_page(struct cli *cli, const char *from, uint64_t number, uint64_t limit,
-			      json_t **ret)
+/* The number of the last event of a reply; `none` if it has none. */
+static uint64_t last_number(const json_t *reply, uint64_t none)
+{
+	const json_t *events = field_array(reply, "events");
+	size_t n = json_array_size(events);
+
+	return n ? number_at(events, n - 1) : none;
+}
+
+static json_t *get_page(struct cli *cli, const char *from, uint64_t number, uint64_t limit)
 {
 	json_t *parameters = json_pack("{s:I}", "limit", (json_int_t)(limit < PAGE ? limit : PAGE));
 
 	if (from)
 		(void)json_object_set_new(parameters, from, json_integer((json_int_t)number));
-	return call_agent(cli, "GetEvents", parameters, TIMEOUT_US, ret);
+	return call_agent(cli, "GetEvents", parameters, TIMEOUT_US);
 }
 
 /* From number filter->since on, upwards. */
-static enum cli_exit read_since(struct cli *cli, const struct filter *filter, struct past *past)
+static void read_since(struct cli *cli, const struct filter *filter, struct past *past)
 {
 	past->newest = filter->since;
 	do {
-		_cleanup_json_ json_t *reply = NULL, *chosen = NULL;
-		const json_t *events;
-		enum cli_exit code = get_page(cli, "since", past->newest, PAGE, &reply);
+		_cleanup_json_ json_t *reply = get_page(cli, "since", past->newest, PAGE);
+		_cleanup_json_ json_t *chosen = select_events(reply, filter);
 
-		if (code != CLI_OK)
-			return code;
-		events = field_array(reply, "events");
-		chosen = select_events(reply, filter);
 		(void)json_array_extend(past->events, chosen);
-		past->left_out = json_array_size(events) > 0 && field_bool(reply, "left_out");
-		if (json_array_size(events) > 0)
-			past->newest = number_at(events, json_array_size(events) - 1);
+		past->left_out = json_array_size(field_array(reply, "events")) > 0 &&
+				 field_bool(reply, "left_out");
+		past->newest = last_number(reply, past->newest);
 	} while (past->left_out);
-	return CLI_OK;
 }
 
 /* From the newest one down, until there are as many as are wanted. */
-static enum cli_exit read_newest(struct cli *cli, const struct filter *filter, struct past *past)
+static void read_newest(struct cli *cli, const struct filter *filter, struct past *past)
 {
 	/* Who looks for errors wants to hear of all that there are. */
 	uint64_t wanted = filter->has_lines ? filter->lines : filter->severity ? UINT64_MAX : PAGE;
 	uint64_t before = 0;
 
 	do {
-		_cleanup_json_ json_t *reply = NULL, *chosen = NULL;
-		uint64_t left = wanted - json_array_size(past->events);
-		const json_t *events;
-		enum cli_exit code = get_page(cli, before ? "before" : NULL, before,
-					      filter->severity ? PAGE
-					      : left	       ? left
-							       : 1,
-					      &reply);
+		uint64_t left = filter->severity ? PAGE : wanted - json_array_size(past->events);
+		_cleanup_json_ json_t *reply =
+			get_page(cli, before ? "before" : NULL, before, left ? left : 1);
+		json_t *chosen = select_events(reply, filter);
 
-		if (code != CLI_OK)
-			return code;
-		events = field_array(reply, "events");
-		if (!before && json_array_size(events) > 0)
-			past->newest = number_at(events, json_array_size(events) - 1);
-		before = number_at(events, 0);
-		chosen = select_events(reply, filter);
+		if (!before)
+			past->newest = last_number(reply, 0);
+		before = number_at(field_array(reply, "events"), 0);
 		(void)json_array_extend(chosen, past->events);
 		json_decref(past->events);
-		past->events = json_incref(chosen);
+		past->events = chosen;
 		past->left_out = before > 0 && field_bool(reply, "left_out");
 	} while (past->left_out && json_array_size(past->events) < wanted);
-	return CLI_OK;
 }
 
-/* Prints what there is. *ret_newest: what has been seen. */
-static enum cli_exit show_past(struct cli *cli, const struct filter *filter, bool stream,
-			       uint64_t *ret_newest)
+/* Prints what there is. Returns the newest number that has been seen. */
+static uint64_t show_past(struct cli *cli, const struct filter *filter, bool stream)
 {
 	struct past past = {.events = json_array()};
-	_cleanup_json_ json_t *events = NULL;
-	enum cli_exit code = filter->has_since ? read_since(cli, filter, &past)
-					       : read_newest(cli, filter, &past);
 
-	events = past.events;
-	if (code != CLI_OK)
-		return code;
-	*ret_newest = past.newest;
-	while (filter->has_lines && json_array_size(events) > filter->lines)
-		(void)json_array_remove(events, 0);
-	code = cli->json && !stream ? cli_print_json(cli, json_pack("{s:O}", "events", events))
-				    : print_events(cli, events, true);
-	if (code == CLI_OK && past.left_out && !filter->has_lines && !cli->json)
+	(filter->has_since ? read_since : read_newest)(cli, filter, &past);
+	while (filter->has_lines && json_array_size(past.events) > filter->lines)
+		(void)json_array_remove(past.events, 0);
+	if (cli->json && !stream)
+		cli_print_json(cli, json_pack("{s:O}", "events", past.events));
+	else
+		print_events(cli, past.events, true);
+	if (past.left_out && !filter->has_lines && !cli->json)
 		fprintf(cli->err,
 			"holdfast: these are the newest %zu events. For more: holdfast "
 			"events --lines N\n",
-			json_array_size(events));
-	return code;
+			json_array_size(past.events));
+	json_decref(past.events);
+	return past.newest;
 }
 
 /* What comes behind *since, as long as the connection lasts. 0: that was all; -errno. */
 static int follow_once(struct cli *cli, struct ctl_client *client, const struct filter *filter,
-		       uint64_t *since, enum cli_exit *code)
+		       uint64_t *since)
 {
 	int r = ctl_client_call_more(
 		client, "GetEvents",
 		json_pack("{s:I, s:b}", "since", (json_int_t)*since, "follow", 1));
 
-	while (r >= 0 && *code == CLI_OK) {
+	while (r >= 0) {
 		_cleanup_json_ json_t *reply = NULL, *chosen = NULL;
-		const json_t *events;
 
 		r = ctl_client_next(client, UINT64_MAX, &reply);
 		if (r <= 0)
 			break;
-		events = field_array(reply, "events");
-		if (json_array_size(events) > 0)
-			*since = number_at(events, json_array_size(events) - 1);
+		*since = last_number(reply, *since);
 		chosen = select_events(reply, filter);
-		*code = print_events(cli, chosen, false);
+		print_events(cli, chosen, false);
 	}
 	return r;
 }
@@ -298,69 +281,40 @@ static int follow_once(struct cli *cli, struct ctl_client *client, const struct 
 /* A manager that dies is started again within a moment, and then tells what is missing. */
 static enum cli_exit follow(struct cli *cli, const struct filter *filter, uint64_t since)
 {
-	const struct filter all_new = {.severity = filter->severity};
-	enum cli_exit code = CLI_OK;
-	uint64_t from = since;
+	for (unsigned int tries = 0;; tries++) {
+		_cleanup_client_ struct ctl_client *client = call_connect(cli);
+		uint64_t from = since;
+		int r = follow_once(cli, client, filter, &since);
 
-	for (unsigned int tries = 0; code == CLI_OK; tries++) {
-		_cleanup_client_ struct ctl_client *client = NULL;
-		int r;
-
-		code = call_connect(cli, &client);
-		if (code != CLI_OK)
-			break;
-		r = follow_once(cli, client, &all_new, &since, &code);
+		if (r >= 0)
+			return CLI_OK;
 		if (since != from)
 			tries = 0;
-		from = since;
-		if (r >= 0)
-			break;
 		if ((r != -ECONNRESET && r != -EREMOTEIO) || tries >= TRIES_MAX)
 			return call_failed(cli, client, r);
 		(void)poll(NULL, 0, AGAIN_MS);
 	}
-	return code;
-}
-
-static enum cli_exit read_filter(struct cli *cli, const struct cli_args *args, struct filter *ret)
-{
-	struct filter filter = {.has_since = cli_has(args, "since"),
-				.has_lines = cli_has(args, "lines")};
-	const char *severity = cli_value(args, "severity");
-	enum cli_exit code = cli_number(cli, args, "since", &filter.since);
-
-	if (code != CLI_OK)
-		return code;
-	code = cli_number(cli, args, "lines", &filter.lines);
-	if (code != CLI_OK)
-		return code;
-	if (severity) {
-		filter.severity = severity_of(severity);
-		if (filter.severity == SEVERITIES)
-			return cli_usage(cli,
-					 "--severity: '%s' is none of info, notice, warning, error",
-					 severity);
-	}
-	*ret = filter;
-	return CLI_OK;
 }
 
 enum cli_exit cli_events(struct cli *cli, const struct cli_args *args)
 {
+	struct filter filter = {.has_since = cli_has(args, "since"),
+				.has_lines = cli_has(args, "lines")};
+	const char *severity = cli_value(args, "severity");
 	bool stream = cli_has(args, "follow");
-	struct filter filter = {0};
-	uint64_t newest = 0;
-	enum cli_exit code = read_filter(cli, args, &filter);
+	uint64_t newest;
 
-	if (code != CLI_OK)
-		return code;
+	filter.since = cli_number(cli, args, "since");
+	filter.lines = cli_number(cli, args, "lines");
+	filter.severity = severity ? severity_of(severity) : 0;
+	if (filter.severity == SEVERITIES)
+		cli_usage(cli, "--severity: '%s' is none of info, notice, warning, error",
+			  severity);
 	cli->json_lines = stream;
 	if (stream && !filter.has_since && !filter.has_lines) {
 		filter.has_lines = true;
 		filter.lines = FOLLOW_BACK;
 	}
-	code = show_past(cli, &filter, stream, &newest);
-	if (code != CLI_OK || !stream)
-		return code;
-	return follow(cli, &filter, newest);
+	newest = show_past(cli, &filter, stream);
+	return stream ? follow(cli, &filter, newest) : CLI_OK;
 }

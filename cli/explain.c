@@ -11,23 +11,14 @@
 
 static void print_steps(FILE *out, const json_t *reply)
 {
+	int width = text_widest(field_array(reply, "steps"), "origin", "node");
 	const json_t *step;
-	size_t width = strlen("node");
 
-	field_each (step, reply, "steps") {
-		size_t n = text_width(field_string(step, "origin"));
-
-		width = n > width ? n : width;
-	}
-	fputs("\n       at ms    step ms  ", out);
-	text_put_column(out, "node", TEXT_ALL, width);
-	fputs("  what\n", out);
-	field_each (step, reply, "steps") {
-		fprintf(out, "%12.3f %+10.3f  ", field_number(step, "at_ms"),
-			field_number(step, "step_ms"));
-		text_put_column(out, field_string(step, "origin"), TEXT_ALL, width);
-		text_print(out, "  %s\n", field_string(step, "what"));
-	}
+	text_print(out, "\n       at ms    step ms  %-*s  what\n", width, "node");
+	field_each (step, reply, "steps")
+		text_print(out, "%12.3f %+10.3f  %-*s  %s\n", field_number(step, "at_ms"),
+			   field_number(step, "step_ms"), width, field_string(step, "origin"),
+			   field_string(step, "what"));
 }
 
 /* When it began, by the clock of the node that is asked. */
@@ -39,10 +30,8 @@ static void print_begin(FILE *out, const json_t *reply)
 	double ms = field_number(last, "at_ms");
 	int64_t wall_us = field_integer(field_object(last, "event"), "here_wall_us");
 
-	if (wall_us <= 0 || !(ms >= 0 && ms < 1e12))
-		return;
-	text_put_clock(out, us_between((int64_t)(ms * 1000), wall_us), false);
-	fputs("  ", out);
+	if (wall_us > 0 && ms >= 0 && ms < 1e12)
+		fprintf(out, "%s  ", text_clock(us_between((int64_t)(ms * 1000), wall_us)));
 }
 
 static void print_list(FILE *out, const json_t *reply, const char *name)
@@ -56,54 +45,43 @@ static void print_list(FILE *out, const json_t *reply, const char *name)
 /* Newest last, as in other lists of what happened. */
 static enum cli_exit list(struct cli *cli, const char *group)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code = call_agent(cli, "GetFailovers", NULL, TIMEOUT_US, &reply);
+	json_t *reply = call_agent(cli, "GetFailovers", NULL, TIMEOUT_US);
 	const json_t *rows = field_array(reply, "failovers");
 
-	if (code != CLI_OK)
-		return code;
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
+		return cli_print_json(cli, reply);
 	for (size_t i = json_array_size(rows); i-- > 0;) {
 		const json_t *row = json_array_get(rows, i);
 
-		if (group && !field_is(row, "group", group))
-			continue;
-		fprintf(cli->out, "%6lld  ", field_integer(row, "number"));
-		text_put_clock(cli->out, field_integer(row, "began_wall_us"), false);
-		text_print(cli->out, "  %s\n", field_string(row, "title"));
+		if (!group || field_is(row, "group", group))
+			text_print(cli->out, "%6lld  %s  %s\n", field_integer(row, "number"),
+				   text_clock(field_integer(row, "began_wall_us")),
+				   field_string(row, "title"));
 	}
 	return CLI_OK;
 }
 
 enum cli_exit cli_explain(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	json_t *parameters;
-	uint64_t number = 0;
+	json_int_t number = (json_int_t)cli_number(cli, args, "event");
+	bool by_number = cli_has(args, "event");
 	const char *title;
-	enum cli_exit code = cli_number(cli, args, "event", &number);
+	json_t *reply;
 
-	if (code == CLI_OK && cli_has(args, "event") && args->arg[0])
-		code = cli_usage(cli, "give either a group or --event, not both");
-	if (code == CLI_OK && cli_has(args, "list"))
-		return cli_has(args, "event")
-			       ? cli_usage(cli, "give either --list or --event, not both")
-			       : list(cli, args->arg[0]);
-	if (code != CLI_OK)
-		return code;
-	parameters = json_object();
-	if (args->arg[0])
-		(void)json_object_set_new(parameters, "group", json_string(args->arg[0]));
-	if (cli_has(args, "event"))
-		(void)json_object_set_new(parameters, "number", json_integer((json_int_t)number));
-	else
-		call_member(cli, cli->err); /* numbers are those of a node's own journal */
-	code = call_agent(cli, "Explain", parameters, TIMEOUT_US, &reply);
-	if (code != CLI_OK)
-		return code;
+	if (by_number && args->arg[0])
+		cli_usage(cli, "give either a group or --event, not both");
+	if (by_number && cli_has(args, "list"))
+		cli_usage(cli, "give either --list or --event, not both");
+	if (cli_has(args, "list"))
+		return list(cli, args->arg[0]);
+	if (!by_number) /* numbers are those of a node's own journal */
+		call_member(cli, cli->err);
+	reply = call_agent(cli, "Explain",
+			   json_pack("{s:s*, s:o*}", "group", args->arg[0], "number",
+				     by_number ? json_integer(number) : NULL),
+			   TIMEOUT_US);
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
+		return cli_print_json(cli, reply);
 	title = field_string(reply, "title");
 	print_begin(cli->out, reply);
 	text_print_color(cli->out, cli->color, TEXT_BOLD, "%s", *title ? title : "(no title)");

@@ -15,14 +15,14 @@
 /* ---- status ---- */
 
 /* `name` NULL: of all servers; else there is this one. */
-static enum cli_exit fence_status(struct cli *cli, const char *name, json_t **ret)
+static json_t *fence_status(struct cli *cli, const char *name)
 {
-	enum cli_exit code = call_agent(cli, "FenceStatus", NULL, CALL_TIMEOUT_US, ret);
+	json_t *fencing = call_for_state(cli, "FenceStatus");
 
-	if (code == CLI_OK && name && !field_find(*ret, "servers", name))
-		return cli_fail(cli, CLI_FAILED, "NoSuchServer",
-				"there is no node '%s'. To list them: holdfast server list", name);
-	return code == CLI_TIMEOUT ? CLI_NO_AGENT : code; /* it is there, but it hangs */
+	if (name && !field_find(fencing, "servers", name))
+		cli_fail(cli, CLI_FAILED, "NoSuchServer",
+			 "there is no node '%s'. To list them: holdfast server list", name);
+	return fencing;
 }
 
 /* One that could not be fenced, or is being. */
@@ -32,55 +32,45 @@ static bool is_bad(const json_t *row)
 	       field_is(row, "state", "running") || field_is(row, "state", "failed");
 }
 
-static enum cli_exit show_status(struct cli *cli, const struct cli_args *args, const void *)
+static enum cli_exit show_status(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *fencing = NULL;
 	const char *name = args->arg[0];
 	const struct render render = {
 		.out = cli->out, .color = cli->color, .long_names = cli_has(args, "long")};
-	enum cli_exit code = fence_status(cli, name, &fencing), written = CLI_OK;
+	json_t *fencing = fence_status(cli, name);
+	enum cli_exit code = CLI_OK;
 	const json_t *row;
 
-	if (code != CLI_OK)
-		return code;
 	if (name) /* of a reply of ours alone */
 		(void)json_object_set_new(fencing, "servers",
 					  json_pack("[O]", field_find(fencing, "servers", name)));
 	field_each (row, fencing, "servers")
 		code = is_bad(row) ? CLI_FAILED : code;
 	if (cli->json)
-		written = cli_print_json(cli, json_incref(fencing));
+		cli_print_json(cli, fencing);
 	else
 		render_fence(&render, fencing);
-	return written == CLI_OK ? code : written;
+	return code;
 }
 
 enum cli_exit cli_fence_status(struct cli *cli, const struct cli_args *args)
 {
-	return watch_show(cli, args, show_status, NULL);
+	return watch_show(cli, args, show_status);
 }
 
 /* ---- history ---- */
 
 enum cli_exit cli_fence_history(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *reply = NULL;
 	const struct render render = {
 		.out = cli->out, .color = cli->color, .detail = cli_has(args, "detail")};
-	json_t *parameters;
-	uint64_t lines = 0;
-	enum cli_exit code = cli_number(cli, args, "lines", &lines);
+	json_int_t lines = (json_int_t)cli_number(cli, args, "lines");
+	json_t *parameters = json_pack("{s:s*, s:o*}", "server", args->arg[0], "limit",
+				       cli_has(args, "lines") ? json_integer(lines) : NULL);
+	json_t *reply = call_agent(cli, "FenceHistory", parameters, CALL_TIMEOUT_US);
 
-	if (code != CLI_OK)
-		return code;
-	parameters = json_pack("{s:s*}", "server", args->arg[0]);
-	if (cli_has(args, "lines"))
-		(void)json_object_set_new(parameters, "limit", json_integer((json_int_t)lines));
-	code = call_agent(cli, "FenceHistory", parameters, CALL_TIMEOUT_US, &reply);
-	if (code != CLI_OK)
-		return code;
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
+		return cli_print_json(cli, reply);
 	render_fence_history(&render, reply);
 	return CLI_OK;
 }
@@ -90,7 +80,7 @@ enum cli_exit cli_fence_history(struct cli *cli, const struct cli_args *args)
 /* "n2: level 1: bmc2: off: ok, powered off (0.21 s)" */
 static void step_line(struct cli *cli, const char *server, const json_t *step)
 {
-	FILE *f = cli->json ? cli->err : cli->out;
+	FILE *f = cli_progress(cli);
 	const char *text = field_string(step, "text");
 
 	text_print(f, "%s: level %lld: %s: %s: %s%s%s (%.2f s)\n", server,
@@ -122,38 +112,34 @@ static enum cli_exit order_ended(struct cli *cli, const struct fence_order *orde
 static enum cli_exit order_run(struct cli *cli, const struct cli_args *args, const char *server,
 			       json_t **ret_last)
 {
-	_cleanup_client_ struct ctl_client *client = NULL;
+	ha_time deadline =
+		ha_time_add(clock_boot(), cli_time(cli, args, "timeout", ORDER_TIMEOUT_US));
+	_cleanup_client_ struct ctl_client *client = call_connect(cli);
 	const struct fence_order *order = args->with;
-	uint64_t timeout_us = ORDER_TIMEOUT_US;
-	enum cli_exit code = cli_time(cli, args, "timeout", &timeout_us);
-	ha_time deadline = ha_time_add(clock_boot(), timeout_us);
-	json_t *reply = NULL;
+	json_t *last = NULL, *reply = NULL;
 	int r;
 
-	if (code == CLI_OK)
-		code = call_connect(cli, &client);
-	if (code != CLI_OK)
-		return code;
+	if (!client)
+		return cli->failure;
 	r = ctl_client_call_more(client, order->method, json_pack("{s:s}", "server", server));
-	while (r >= 0 && !*field_string(*ret_last, "result")) {
+	while (r >= 0 && !*field_string(last, "result")) {
 		r = ctl_client_next(client, ha_time_since(deadline, clock_boot()), &reply);
 		if (r <= 0)
 			break;
 		if (field_object(reply, "step"))
 			step_line(cli, server, field_object(reply, "step"));
-		json_decref(*ret_last);
-		*ret_last = reply;
+		last = reply;
 	}
-	if (r >= 0)
-		return order_ended(cli, order, server, *ret_last);
-	json_decref(TAKE_PTR(*ret_last));
-	if (r != -ETIMEDOUT)
+	if (r == -ETIMEDOUT)
+		return cli_trouble(
+			cli, CLI_TIMEOUT, "Timeout",
+			"node '%s': not finished in time. The command may still be carried out. "
+			"Check: holdfast fence history",
+			server);
+	if (r < 0)
 		return call_failed(cli, client, r);
-	return cli_fail(
-		cli, CLI_TIMEOUT, "Timeout",
-		"node '%s': not finished in time. The command may still be carried out. Check: "
-		"holdfast fence history",
-		server);
+	*ret_last = last;
+	return order_ended(cli, order, server, last);
 }
 
 static json_t *result_json(const char *server, const json_t *last)
@@ -166,42 +152,40 @@ static json_t *result_json(const char *server, const json_t *last)
 
 static enum cli_exit order_one(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *last = NULL;
-	enum cli_exit code = order_run(cli, args, args->arg[0], &last), written;
+	json_t *last = NULL;
+	enum cli_exit code = order_run(cli, args, args->arg[0], &last);
 
-	if (!cli->json || !last)
-		return code;
-	written = cli_print_json(cli, result_json(args->arg[0], last));
-	return written == CLI_OK ? code : written;
+	if (cli->json && last)
+		cli_print_json(cli, result_json(args->arg[0], last));
+	return code;
 }
 
 /* All others that have devices: whoever is asked would not fence itself. */
 static enum cli_exit test_all(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *fencing = NULL, *results = json_array();
-	enum cli_exit code = fence_status(cli, NULL, &fencing), one;
+	json_t *fencing = fence_status(cli, NULL), *results = json_array();
+	struct cli trying = cli_trying(cli);
+	enum cli_exit code = CLI_OK, one;
 	const json_t *row;
 	size_t n = 0;
 
-	if (code != CLI_OK)
-		return code;
 	field_each (row, fencing, "servers") {
 		const char *server = field_string(row, "name");
-		_cleanup_json_ json_t *last = NULL;
+		json_t *last = NULL;
 
 		if (json_array_size(field_array(row, "levels")) == 0 || field_bool(row, "self"))
 			continue;
 		n++;
-		one = order_run(cli, args, server, &last);
+		one = order_run(&trying, args, server, &last);
 		code = code == CLI_OK ? one : code;
 		if (last)
 			(void)json_array_append_new(results, result_json(server, last));
 	}
 	if (n == 0)
-		return cli_fail(cli, CLI_FAILED, "NoDevice",
-				"no other node has a fencing device in the configuration");
-	if (cli->json && cli_print_json(cli, json_pack("{s:O}", "tests", results)) != CLI_OK)
-		return CLI_FAILED;
+		cli_fail(cli, CLI_FAILED, "NoDevice",
+			 "no other node has a fencing device in the configuration");
+	if (cli->json)
+		cli_print_json(cli, json_pack("{s:O}", "tests", results));
 	return code;
 }
 
@@ -226,19 +210,13 @@ static void print_devices(struct cli *cli, const json_t *target)
 }
 
 /* What will happen, and the question. */
-static enum cli_exit order_confirm(struct cli *cli, const struct fence_order *order,
-				   const char *server)
+static void order_confirm(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *status = NULL, *fencing = NULL;
-	enum cli_exit code = fence_status(cli, server, &fencing);
-	const json_t *target;
-	char question[128];
+	const struct fence_order *order = args->with;
+	const char *server = args->arg[0];
+	const json_t *target = field_find(fence_status(cli, server), "servers", server);
+	const json_t *status = call_status(cli);
 
-	if (code == CLI_OK)
-		code = call_status(cli, &status);
-	if (code != CLI_OK)
-		return code;
-	target = field_find(fencing, "servers", server);
 	text_print(cli->err, "  node %s will be %s at once; its programs are not stopped before\n",
 		   server, order->power);
 	print_devices(cli, target);
@@ -246,38 +224,21 @@ static enum cli_exit order_confirm(struct cli *cli, const struct fence_order *or
 		text_print(cli->err, "  To stop it cleanly instead: holdfast server shutdown %s\n",
 			   server);
 	(void)confirm_groups(cli, status, server, "down");
-	snprintf(question, sizeof(question), "%s node %s", order->verb, server);
-	return confirm_ask(cli, "--yes", question);
+	confirm(cli, args, "%s node %s", order->verb, server);
 }
 
 enum cli_exit cli_fence_order(struct cli *cli, const struct cli_args *args)
 {
 	const struct fence_order *order = args->with;
-	enum cli_exit code = CLI_OK;
 
 	if (order->verb && !cli_has(args, "yes"))
-		code = order_confirm(cli, order, args->arg[0]);
-	return code == CLI_OK ? order_one(cli, args) : code;
+		order_confirm(cli, args);
+	return order_one(cli, args);
 }
 
 /* ---- confirm ---- */
 
-/* Whoever is about to say that it is off should know what speaks against it. */
-static enum cli_exit look_for_life(struct cli *cli, const char *server, bool *ret_alive)
-{
-	_cleanup_json_ json_t *fencing = NULL;
-	enum cli_exit code = fence_status(cli, NULL, &fencing);
-
-	*ret_alive = field_bool(field_find(fencing, "servers", server), "alive");
-	if (*ret_alive)
-		text_print(cli->err,
-			   "Node %s answers on the network, so it probably has power. For the "
-			   "reason why it is missing: holdfast status\n",
-			   server);
-	return code;
-}
-
-static enum cli_exit not_checked(struct cli *cli, const char *server)
+static _Noreturn void not_checked(struct cli *cli, const char *server)
 {
 	text_print(cli->err,
 		   "You are about to confirm that %s is off. Nothing will check that. If the node "
@@ -291,30 +252,29 @@ static enum cli_exit not_checked(struct cli *cli, const char *server)
 		   "  - nobody will switch it on without knowing\n"
 		   "Commands that it accepted since it lost contact with this node will be lost.\n",
 		   server);
-	return cli_fail(cli, CLI_USAGE, "NotConfirmed",
-			"'fence confirm' needs --" CONFIRM_OPTION
-			": holdfast fence confirm %s --" CONFIRM_OPTION,
-			server);
+	cli_fail(cli, CLI_USAGE, "NotConfirmed",
+		 "'fence confirm' needs --" CONFIRM_OPTION
+		 ": holdfast fence confirm %s --" CONFIRM_OPTION,
+		 server);
 }
 
 enum cli_exit cli_fence_confirm(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *reply = NULL;
 	const char *server = args->arg[0];
-	bool alive;
-	enum cli_exit code = look_for_life(cli, server, &alive);
+	bool alive = field_bool(field_find(fence_status(cli, NULL), "servers", server), "alive");
+	const json_t *reply;
 
-	if (code == CLI_OK && !cli_has(args, CONFIRM_OPTION))
-		return not_checked(cli, server);
-	if (code == CLI_OK && alive &&
-	    cli->interactive) /* it may be forged: no more than a question */
-		code = confirm_ask(cli, "--" CONFIRM_OPTION, "Confirm all the same that it is off");
-	if (code != CLI_OK)
-		return code;
-	code = call_agent(cli, "FenceConfirm", json_pack("{s:s}", "server", server),
-			  60 * USEC_PER_SEC, &reply);
-	if (code != CLI_OK)
-		return code;
+	if (alive) /* whoever is about to say that it is off should know what speaks against it */
+		text_print(cli->err,
+			   "Node %s answers on the network, so it probably has power. For the "
+			   "reason why it is missing: holdfast status\n",
+			   server);
+	if (!cli_has(args, CONFIRM_OPTION))
+		not_checked(cli, server);
+	if (alive && cli->interactive) /* it may be forged: no more than a question */
+		confirm_ask(cli, "--" CONFIRM_OPTION, "Confirm all the same that it is off");
+	reply = call_agent(cli, "FenceConfirm", json_pack("{s:s}", "server", server),
+			   60 * USEC_PER_SEC);
 	text_print(cli->err,
 		   "holdfast: commands that %s accepted since it lost contact with this node are "
 		   "lost\n",

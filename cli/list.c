@@ -111,16 +111,12 @@ void render_rows(const struct render *render, const struct status_field *fields,
 
 enum cli_exit cli_list(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *status = NULL, *rows = NULL;
+	json_t *status = call_status_to_show(cli, cli->err), *rows;
 	const struct render_kind *kind = render_kinds;
 	const char *name = args->arg[0];
-	struct render render = {.out = cli->out, .color = cli->color};
-	enum cli_exit code;
+	struct render render = {.out = cli->out, .color = cli->color, .status = status};
 	char error[32];
 
-	code = call_status_to_show(cli, cli->err, &status);
-	if (code != CLI_OK)
-		return code;
 	if (args->with)
 		kind = args->with;
 	while (!args->with &&
@@ -129,10 +125,9 @@ enum cli_exit cli_list(struct cli *cli, const struct cli_args *args)
 	rows = render_select(status, kind, name);
 	snprintf(error, sizeof error, "NoSuch%s", kind->title);
 	if (name && json_array_size(rows) == 0)
-		return cli_fail(cli, CLI_FAILED, error, "there is no %s '%s'", kind->kind, name);
+		cli_fail(cli, CLI_FAILED, error, "there is no %s '%s'", kind->kind, name);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:O}", kind->member, rows));
-	render.status = status;
 	render_rows(&render, kind->fields, rows);
 	return CLI_OK;
 }

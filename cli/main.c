@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "cli/cli.h"
 
-int main(int argc, char **argv)
+int main(int, char **argv)
 {
-	return (int)cli_run(argc, argv, stdin, stdout, stderr);
+	cli_run(argv, stdin, stdout, stderr);
 }

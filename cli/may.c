@@ -18,7 +18,7 @@
 
 struct may {
 	struct cli *cli;
-	char node[64];
+	const char *node;
 	bool has; /* the permit */
 	json_t *reasons;
 	ha_time deadline;
@@ -63,41 +63,35 @@ static void ask_groups(struct may *m, const json_t *status)
 			because(m, "group %s is starting or stopping", field_string(group, "name"));
 }
 
-static enum cli_exit ask_future(struct may *m)
+static void ask_future(struct may *m)
 {
-	_cleanup_json_ json_t *future = NULL;
-	enum cli_exit code = tool_foresee(m->cli, "leave", m->node, &future);
+	_cleanup_json_ json_t *future = tool_foresee(m->cli, "leave", m->node);
 	const json_t *group;
 
 	field_each (group, future, "groups")
 		if (*field_string(group, "before") && !*field_string(group, "after"))
 			because(m, "%s", field_string(group, "text"));
-	return code;
 }
 
-static enum cli_exit judge(struct may *m)
+static void judge(struct may *m)
 {
 	_cleanup_json_ json_t *status = NULL;
 	const json_t *server;
-	enum cli_exit code;
 
 	json_array_clear(m->reasons);
 	call_member(m->cli, m->cli->err);
-	code = call_status(m->cli, &status);
-	if (code != CLI_OK)
-		return code;
+	status = call_status(m->cli);
 	server = field_find(status, "servers", m->node);
 	if (!server)
-		return cli_fail(m->cli, CLI_FAILED, "NoSuchServer",
-				"there is no node '%s'. To list them: holdfast server list",
-				m->node);
+		cli_fail(m->cli, CLI_FAILED, "NoSuchServer",
+			 "there is no node '%s'. To list them: holdfast server list", m->node);
 	m->has = field_bool(server, "permit") && field_is(server, "mode", "stopped");
 	if (m->has)
-		return CLI_OK;
+		return;
 	if (field_bool(server, "permit")) {
 		because(m, "node %s is still stopping, or not well again since it was stopped",
 			m->node);
-		return CLI_OK;
+		return;
 	}
 	ask_permit(m, status);
 	if (!field_bool(status, "quorate"))
@@ -107,42 +101,32 @@ static enum cli_exit judge(struct may *m)
 			   "resume");
 	else
 		ask_groups(m, status);
-	return json_array_size(m->reasons) ? CLI_OK : ask_future(m);
+	if (!json_array_size(m->reasons))
+		ask_future(m);
 }
 
 /* ---- taking it ---- */
 
-static void progress(const struct may *m, const char *text)
+/* A refusal is a reason: the next try may find it gone. True: it may be carried out. */
+static bool order(struct may *m, const char *method, uint64_t wait_us)
 {
-	FILE *f = m->cli->json ? m->cli->err : m->cli->out;
-
-	text_print(f, "%s\n", text);
-	fflush(f);
-}
-
-/* A refusal is a reason: the next try may find it gone. `ret_given`: it may be carried out. */
-static enum cli_exit order(struct may *m, const char *method, uint64_t wait_us, bool *ret_given)
-{
-	_cleanup_client_ struct ctl_client *client = NULL;
+	_cleanup_client_ struct ctl_client *client = call_connect(m->cli);
 	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code = call_connect(m->cli, &client);
 	int r;
 
-	*ret_given = false;
-	if (code != CLI_OK)
-		return code;
+	if (!client)
+		return false;
 	r = ctl_client_call(
 		client, method,
 		json_pack("{s:s, s:b, s:b}", "server", m->node, "permit", 1, "wait", wait_us > 0),
 		wait_us ?: TIMEOUT_US, &reply);
-	*ret_given = r != -EREMOTEIO;
 	if (r == -EREMOTEIO && strcmp(ctl_client_error(client), CTL_INTERFACE "Refused") == 0)
 		because(m, "%s", field_string(ctl_client_error_parameters(client), "message"));
 	else if (r < 0)
-		return call_failed(m->cli, client, r);
+		(void)call_failed(m->cli, client, r);
 	else if (field_bool(reply, "failed"))
 		because(m, "%s", field_string(reply, "progress"));
-	return CLI_OK;
+	return r != -EREMOTEIO;
 }
 
 /* Groups that run on no other node yet. */
@@ -159,47 +143,48 @@ static size_t count_homeless(const json_t *before, const json_t *now)
 }
 
 /* The groups of a node run elsewhere before its machine goes; where they do not, it comes back. */
-static enum cli_exit take(struct may *m)
+static void take(struct may *m)
 {
-	_cleanup_json_ json_t *before = NULL;
-	ha_time now = clock_boot(), until = ha_time_add(now, TIMEOUT_US);
-	enum cli_exit code = call_status(m->cli, &before);
-	bool moved = false, given = false;
+	ha_time now = clock_boot(), until = ha_time_max(ha_time_add(now, TIMEOUT_US), m->deadline);
+	struct cli *cli = m->cli;
+	_cleanup_json_ json_t *before = call_status(cli);
+	bool moved = false, given;
 
-	until = ha_time_max(until, m->deadline);
-	if (code == CLI_OK)
-		code = order(m, "ServerStop", ha_time_since(until, now), &given);
-	if (!given)
-		return code;
-	while (code == CLI_OK && !json_array_size(m->reasons) && !moved &&
+	cli->goes_on = true; /* whatever goes wrong, the node is not left stopped */
+	given = order(m, "ServerStop", ha_time_since(until, now));
+	while (given && !cli->failure && !json_array_size(m->reasons) && !moved &&
 	       !ha_time_reached(until, clock_boot())) {
 		_cleanup_json_ json_t *status = NULL;
 
-		call_member(m->cli, m->cli->err);
-		code = call_status(m->cli, &status);
-		moved = code == CLI_OK && count_homeless(before, status) == 0;
+		call_member(cli, cli->err);
+		status = call_status(cli);
+		moved = status && count_homeless(before, status) == 0;
 		if (!moved)
 			(void)usleep(100000);
 	}
-	if (moved)
-		return CLI_OK;
-	(void)order(m, "ServerStart", 0, &given);
-	return cli_fail(m->cli, CLI_FAILED, "NotMoved",
-			"a group of node %s did not stop, or did not start on another node, so the "
-			"node was started again. For the reason: holdfast status",
-			m->node);
+	if (given && !moved) {
+		(void)order(m, "ServerStart", 0);
+		cli_fail(cli, CLI_FAILED, "NotMoved",
+			 "a group of node %s did not stop, or did not start on another node, so "
+			 "the node was started again. For the reason: holdfast status",
+			 m->node);
+	}
+	if (cli->failure)
+		cli_end(cli, cli->failure);
+	cli->goes_on = false;
+	m->has = moved;
 }
 
 /* ---- the command ---- */
 
-static enum cli_exit say(struct may *m, bool may)
+static enum cli_exit say(struct may *m)
 {
-	if (m->cli->json) {
-		enum cli_exit code = cli_print_json(
-			m->cli, json_pack("{s:s, s:b, s:b, s:O}", "server", m->node, "may", may,
-					  "permit", m->has, "reasons", m->reasons));
+	bool may = json_array_size(m->reasons) == 0;
 
-		return code == CLI_OK && !may ? CLI_FAILED : code;
+	if (m->cli->json) {
+		cli_print_json(m->cli, json_pack("{s:s, s:b, s:b, s:O}", "server", m->node, "may",
+						 may, "permit", m->has, "reasons", m->reasons));
+		return may ? CLI_OK : CLI_FAILED;
 	}
 	text_print(m->cli->out,
 		   m->has ? "node %s has the permit and may reboot\n"
@@ -211,63 +196,39 @@ static enum cli_exit say(struct may *m, bool may)
 	return may ? CLI_OK : CLI_FAILED;
 }
 
-/* With --wait until it may. What goes wrong meanwhile has been said. */
+/* With --wait until it may. */
 static enum cli_exit run(struct may *m, const struct cli_args *args)
 {
-	bool waits = cli_has(args, "wait"), told = false, may;
-	enum cli_exit code;
-
-	for (;;) {
-		code = judge(m);
-		may = code == CLI_OK && json_array_size(m->reasons) == 0;
-		if (may && cli_has(args, "take") && !m->has) {
-			code = take(m);
-			may = json_array_size(m->reasons) == 0;
-			m->has = code == CLI_OK && may;
-		}
-		if (!waits || may || code != CLI_OK)
-			break;
-		if (ha_time_reached(m->deadline, clock_boot()))
-			break;
+	for (bool told = false;; told = true) {
+		judge(m);
+		if (!json_array_size(m->reasons) && cli_has(args, "take") && !m->has)
+			take(m);
+		if (!json_array_size(m->reasons) || !cli_has(args, "wait") ||
+		    ha_time_reached(m->deadline, clock_boot()))
+			return say(m);
 		if (!told)
-			progress(m, json_string_value(json_array_get(m->reasons, 0)));
-		told = true;
+			text_print(cli_progress(m->cli), "%s\n",
+				   json_string_value(json_array_get(m->reasons, 0)));
+		fflush(cli_progress(m->cli));
 		(void)sleep(1);
 	}
-	return code == CLI_OK ? say(m, may) : code;
-}
-
-/* Without a name the node that is asked. */
-static enum cli_exit find_node(struct may *m, const char *name)
-{
-	_cleanup_json_ json_t *status = NULL;
-	enum cli_exit code = name ? CLI_OK : call_status(m->cli, &status);
-
-	(void)snprintf(m->node, sizeof m->node, "%s", name ? name : field_string(status, "self"));
-	return code;
 }
 
 enum cli_exit cli_may_reboot(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *reasons = json_array();
-	struct may m = {.cli = cli, .reasons = reasons};
-	uint64_t timeout_us = TIMEOUT_US;
-	bool given;
-	enum cli_exit code = cli_time(cli, args, "timeout", &timeout_us);
+	struct may m = {.cli = cli, .reasons = json_array()};
 
-	m.deadline = ha_time_add(clock_boot(), timeout_us);
-	if (code == CLI_OK)
-		code = find_node(&m, args->arg[0]);
-	if (code != CLI_OK || !cli_has(args, "release"))
-		return code == CLI_OK ? run(&m, args) : code;
+	m.deadline = ha_time_add(clock_boot(), cli_time(cli, args, "timeout", TIMEOUT_US));
+	m.node = args->arg[0] ? args->arg[0] : field_string(call_status(cli), "self");
+	if (!cli_has(args, "release"))
+		return run(&m, args);
 	call_member(cli, cli->err);
-	code = order(&m, "ServerStart", 0, &given);
-	if (code == CLI_OK && json_array_size(reasons))
-		return cli_fail(cli, CLI_FAILED, "Refused", "refused: %s",
-				json_string_value(json_array_get(reasons, 0)));
-	if (code == CLI_OK && !cli->json)
-		text_print(cli->out, "node %s has no permit any more\n", m.node);
-	return code == CLI_OK && cli->json
-		       ? cli_print_json(cli, json_pack("{s:s, s:b}", "server", m.node, "permit", 0))
-		       : code;
+	(void)order(&m, "ServerStart", 0);
+	if (json_array_size(m.reasons))
+		cli_fail(cli, CLI_FAILED, "Refused", "refused: %s",
+			 json_string_value(json_array_get(m.reasons, 0)));
+	if (cli->json)
+		return cli_print_json(cli, json_pack("{s:s, s:b}", "server", m.node, "permit", 0));
+	text_print(cli->out, "node %s has no permit any more\n", m.node);
+	return CLI_OK;
 }

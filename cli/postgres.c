@@ -45,15 +45,14 @@ static uint64_t read_number(const char *path, int lines, const char *key)
 	return at ? strtoull(at + strcspn(at, "0123456789"), NULL, 10) : 0;
 }
 
-static enum cli_exit find_data(struct cli *cli, const char *given, struct plan *plan)
+static void find_data(struct cli *cli, const char *given, struct plan *plan)
 {
 	glob_t found = {0};
 	char path[PATH_MAX + 64];
-	size_t n;
+	size_t n = 0;
 
 	(void)glob("/var/lib/{postgresql/*/*,pgsql/data,pgsql/*/data}/PG_VERSION", GLOB_BRACE, NULL,
 		   &found);
-	n = 0;
 	for (size_t i = 0; i < found.gl_pathc; i++)
 		if (!strstr(found.gl_pathv[i], ".kept-") && n++ == 0)
 			(void)snprintf(plan->data, sizeof plan->data, "%.*s",
@@ -61,23 +60,21 @@ static enum cli_exit find_data(struct cli *cli, const char *given, struct plan *
 				       found.gl_pathv[i]);
 	globfree(&found);
 	if (given ? !realpath(given, plan->data) : n == 0)
-		return cli_fail(cli, CLI_FAILED, "NoData",
-				"%s%s. Install PostgreSQL on both nodes: apt install postgresql",
-				given ? "there is no directory "
-				      : "this node has no PostgreSQL data",
-				given ? given : "");
+		cli_fail(cli, CLI_FAILED, "NoData",
+			 "%s%s. Install PostgreSQL on both nodes: apt install postgresql",
+			 given ? "there is no directory " : "this node has no PostgreSQL data",
+			 given ? given : "");
 	if (!given && n > 1)
-		return cli_usage(cli,
-				 "this node has %zu data directories, such as %s. Choose one: "
-				 "--data-directory",
-				 n, plan->data);
+		cli_usage(cli,
+			  "this node has %zu data directories, such as %s. Choose one: "
+			  "--data-directory",
+			  n, plan->data);
 	(void)snprintf(path, sizeof path, "%s/PG_VERSION", plan->data);
 	plan->version = read_number(path, 0, NULL);
 	if (plan->version < VERSION_MIN)
-		return cli_fail(cli, CLI_FAILED, "NoData",
-				"%s has no data of PostgreSQL %d or newer that this user can read",
-				plan->data, VERSION_MIN);
-	return CLI_OK;
+		cli_fail(cli, CLI_FAILED, "NoData",
+			 "%s has no data of PostgreSQL %d or newer that this user can read",
+			 plan->data, VERSION_MIN);
 }
 
 /* That of the server that runs, else what its file says. */
@@ -106,16 +103,15 @@ static void find_user(struct plan *plan)
 		(void)snprintf(plan->user, sizeof plan->user, " user = \"%.32s\";", user->pw_name);
 }
 
-static enum cli_exit find_standby(struct cli *cli, const json_t *status, struct plan *plan)
+static void find_standby(struct cli *cli, const json_t *status, struct plan *plan)
 {
 	const char *given = plan->standby;
 	const json_t *server;
 	size_t n = 0;
 
 	if (!field_bool(field_find(status, "servers", plan->self), "hosts"))
-		return cli_fail(cli, CLI_FAILED, "IsWitness",
-				"%s runs no groups. Run this on the node that has the data",
-				plan->self);
+		cli_fail(cli, CLI_FAILED, "IsWitness",
+			 "%s runs no groups. Run this on the node that has the data", plan->self);
 	field_each (server, status, "servers") {
 		if (!field_bool(server, "hosts") || field_bool(server, "self") ||
 		    (given && !field_is(server, "name", given)))
@@ -123,13 +119,12 @@ static enum cli_exit find_standby(struct cli *cli, const json_t *status, struct 
 		plan->standby = field_string(server, "name");
 		n++;
 	}
-	if (n == 1)
-		return CLI_OK;
-	return cli_usage(cli, "--standby needs the name of another node that can run groups. To "
-			      "list them: holdfast server list");
+	if (n != 1)
+		cli_usage(cli, "--standby needs the name of another node that can run groups. To "
+			       "list them: holdfast server list");
 }
 
-static enum cli_exit ask_address(struct cli *cli, const char *given, struct plan *plan)
+static void ask_address(struct cli *cli, const char *given, struct plan *plan)
 {
 	if (given)
 		(void)snprintf(plan->address, sizeof plan->address, "%s", given);
@@ -140,10 +135,9 @@ static enum cli_exit ask_address(struct cli *cli, const char *given, struct plan
 			plan->address[0] = '\0';
 		plan->address[strcspn(plan->address, " \t\r\n")] = '\0';
 	}
-	if (plan->address[0] && !plan->address[strspn(plan->address, "0123456789abcdefABCDEF.:/")])
-		return CLI_OK;
-	return cli_usage(cli, "--address needs the floating IP of the database, such as "
-			      "10.0.0.100/24");
+	if (!plan->address[0] || plan->address[strspn(plan->address, "0123456789abcdefABCDEF.:/")])
+		cli_usage(cli, "--address needs the floating IP of the database, such as "
+			       "10.0.0.100/24");
 }
 
 /* ---- the configuration ---- */
@@ -170,25 +164,22 @@ static char *write_group(const struct plan *plan)
 	return text;
 }
 
-static enum cli_exit add_group(struct cli *cli, const struct cli_args *args, const json_t *status,
-			       struct plan *plan)
+static void add_group(struct cli *cli, const struct cli_args *args, const json_t *status,
+		      struct plan *plan)
 {
-	_cleanup_json_ json_t *answer = NULL;
 	_cleanup_free_ char *group = NULL;
-	enum cli_exit code = find_standby(cli, status, plan);
+	const json_t *answer;
 
-	if (code == CLI_OK)
-		code = find_data(cli, cli_value(args, "data-directory"), plan);
-	if (code == CLI_OK)
-		code = ask_address(cli, cli_value(args, "address"), plan);
-	if (code != CLI_OK)
-		return code;
+	find_standby(cli, status, plan);
+	find_data(cli, cli_value(args, "data-directory"), plan);
+	ask_address(cli, cli_value(args, "address"), plan);
 	plan->port = find_port(plan);
 	find_user(plan);
 	group = write_group(plan);
-	code = group ? config_ask_changed(cli, "group", "group", group, &answer)
-		     : cli_fail(cli, CLI_FAILED, "NoMemory", "out of memory");
-	if (code == CLI_OK && !cli_has(args, "yes")) {
+	if (!group)
+		cli_fail(cli, CLI_FAILED, "NoMemory", "out of memory");
+	answer = config_ask_changed(cli, "group", "group", group);
+	if (!cli_has(args, "yes"))
 		text_print(
 			cli->err,
 			"On %s, PostgreSQL %u in %s restarts as the primary. Clients reach it at "
@@ -197,9 +188,8 @@ static enum cli_exit add_group(struct cli *cli, const struct cli_args *args, con
 			"addresses.\n",
 			plan->self, (unsigned int)plan->version, plan->data, plan->address,
 			(unsigned int)plan->port, plan->standby);
-		code = confirm_ask(cli, "--yes", "Create the pair");
-	}
-	return code == CLI_OK ? config_apply_text(cli, field_string(answer, "text")) : code;
+	confirm(cli, args, "Create the pair");
+	config_apply_text(cli, field_string(answer, "text"));
 }
 
 /* ---- until it stands ---- */
@@ -232,14 +222,12 @@ static void describe(const json_t *status, const json_t *database, const struct 
 		(void)snprintf(ret, LINE_SIZE, "%s", field_string(database, "message"));
 }
 
-static enum cli_exit choose_own(struct cli *cli, const struct plan *plan)
+static void choose_own(struct cli *cli, const struct plan *plan)
 {
-	_cleanup_json_ json_t *reply = NULL;
-
-	return call_agent(cli, "VolumePromote",
-			  json_pack("{s:s, s:s, s:b}", "volume", plan->name, "server", plan->self,
-				    "accept_data_loss", true),
-			  STUCK_US, &reply);
+	json_decref(call_agent(cli, "VolumePromote",
+			       json_pack("{s:s, s:s, s:b}", "volume", plan->name, "server",
+					 plan->self, "accept_data_loss", true),
+			       STUCK_US));
 }
 
 static enum cli_exit finish(struct cli *cli, const json_t *database, const struct plan *plan)
@@ -263,22 +251,19 @@ static enum cli_exit follow(struct cli *cli, const struct plan *plan)
 	ha_time since = clock_boot();
 
 	while (ha_time_since(clock_boot(), since) < STUCK_US) {
-		_cleanup_json_ json_t *status = NULL;
-		enum cli_exit code = call_status(cli, &status);
+		_cleanup_json_ json_t *status = call_status(cli);
 		const json_t *database = field_find(status, "databases", plan->name);
 		const json_t *group = field_find(status, "groups", field_string(database, "group"));
 		char line[LINE_SIZE] = "";
 
-		if (code == CLI_OK && database && !field_bool(database, "created") &&
+		if (database && !field_bool(database, "created") &&
 		    field_is(copy_on(database, plan->self, false), "state", "old"))
-			code = choose_own(cli, plan);
-		if (code != CLI_OK)
-			return code;
+			choose_own(cli, plan);
 		if (field_is(database, "status", "Normal") && field_is(group, "status", "Online"))
 			return finish(cli, database, plan);
 		describe(status, database, plan, line);
 		if (*line && strcmp(line, said) != 0) {
-			text_print(cli->json ? cli->err : cli->out, "%s\n", line);
+			text_print(cli_progress(cli), "%s\n", line);
 			fflush(cli->out);
 			memcpy(said, line, sizeof said);
 			since = clock_boot();
@@ -287,54 +272,47 @@ static enum cli_exit follow(struct cli *cli, const struct plan *plan)
 			since = clock_boot();
 		(void)poll(NULL, 0, LOOK_MS);
 	}
-	return cli_fail(cli, CLI_TIMEOUT, "Timeout",
-			"database %s is not complete yet%s%s. Holdfast keeps trying. To follow it "
-			"again, repeat this command",
-			plan->name, *said ? ": " : "", said);
+	cli_fail(cli, CLI_TIMEOUT, "Timeout",
+		 "database %s is not complete yet%s%s. Holdfast keeps trying. To follow it "
+		 "again, repeat this command",
+		 plan->name, *said ? ": " : "", said);
 }
 
 /* Whoever repeats the command may be on the wrong node. */
-static enum cli_exit confirm_own(struct cli *cli, const struct plan *plan)
+static void confirm_own(struct cli *cli, const struct plan *plan)
 {
 	text_print(cli->err,
 		   "Database %s will have the data of %s. On the other node, the data directory is "
 		   "renamed, and replaced by a copy.\n",
 		   plan->name, plan->self);
-	return confirm_ask(cli, "--yes", "Use these data");
+	confirm_ask(cli, "--yes", "Use these data");
 }
 
 enum cli_exit cli_postgres_create(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *status = NULL;
 	struct plan plan = {.name = args->arg[0] ? args->arg[0] : "db",
 			    .standby = cli_value(args, "standby")};
-	const json_t *database;
-	enum cli_exit code;
+	const json_t *status, *database;
 
 	if (cli->host)
-		return cli_usage(cli, "run this on the node that has the data, without --host");
+		cli_usage(cli, "run this on the node that has the data, without --host");
 	if (parse_name(plan.name) < 0)
-		return cli_usage(cli, "'%s' cannot be the name of a group", plan.name);
-	code = call_status(cli, &status);
-	if (code != CLI_OK)
-		return code;
+		cli_usage(cli, "'%s' cannot be the name of a group", plan.name);
+	status = call_status(cli);
 	plan.self = field_string(status, "self");
 	database = field_find(status, "databases", plan.name);
 	if (!database)
-		code = add_group(cli, args, status, &plan);
+		add_group(cli, args, status, &plan);
 	else if (!field_bool(database, "created") && !cli_has(args, "yes"))
-		code = confirm_own(cli, &plan);
-	return code == CLI_OK ? follow(cli, &plan) : code;
+		confirm_own(cli, &plan);
+	return follow(cli, &plan);
 }
 
 enum cli_exit cli_postgres_promote(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *status = NULL;
-	enum cli_exit code = call_status(cli, &status);
-
-	if (code == CLI_OK && !field_find(status, "databases", args->arg[0]))
-		return cli_fail(cli, CLI_FAILED, "NoSuchDatabase",
-				"there is no database '%s'. To list them: holdfast postgres list",
-				args->arg[0]);
-	return code == CLI_OK ? cli_volume_promote(cli, args) : code;
+	if (!field_find(call_status(cli), "databases", args->arg[0]))
+		cli_fail(cli, CLI_FAILED, "NoSuchDatabase",
+			 "there is no database '%s'. To list them: holdfast postgres list",
+			 args->arg[0]);
+	return cli_volume_promote(cli, args);
 }

@@ -79,16 +79,14 @@ void render_field(const struct render *render, const struct status_field *field,
 		fprintf(out, "%.12g", json_number_value(value) / 1000);
 		break;
 	case STATUS_BYTES:
-		text_put_bytes(out, json_integer_value(value));
+		fputs(text_bytes(json_integer_value(value)), out);
 		break;
 	case STATUS_LEFT:
-		text_put_time(out, json_integer_value(value));
+		fputs(text_time(json_integer_value(value)), out);
 		break;
 	case STATUS_WALL:
-		if (json_integer_value(value) > 0)
-			text_put_clock(out, json_integer_value(value), false);
-		else
-			fputc('-', out);
+		fputs(json_integer_value(value) > 0 ? text_clock(json_integer_value(value)) : "-",
+		      out);
 		break;
 	case STATUS_NUMBER:
 	case STATUS_MS:
@@ -131,11 +129,8 @@ void render_copy(const struct render *render, const json_t *copy)
 	if (strcmp(state, "copying") != 0)
 		return;
 	fprintf(render->out, " %d %%", (int)percent);
-	if (left <= 0)
-		return;
-	fputs(", ", render->out);
-	text_put_time(render->out, left);
-	fputs(" left", render->out);
+	if (left > 0)
+		fprintf(render->out, ", %s left", text_time(left));
 }
 
 /* ---- lines ---- */

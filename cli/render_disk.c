@@ -2,7 +2,6 @@
 /* A quorum disk: who wrote what there, and when last. Of `dump`: all that is written there. */
 #include "cli/render.h"
 #include "cli/text.h"
-#include "util/parse.h"
 #include "util/time.h"
 
 #include <string.h>
@@ -31,14 +30,10 @@ static const char *vote(const json_t *disk, const json_t *node)
 /* Long ago, or by a clock that goes before this one: the time itself. */
 static void put_age(FILE *out, int64_t us, int64_t wall_us)
 {
-	char span[DURATION_STRLEN], text[DURATION_STRLEN + 8];
+	char ago[TEXT_VALUE_SIZE + 8];
 
-	if (us < 0 || us > DAY_US) {
-		text_put_clock(out, wall_us, false);
-		return;
-	}
-	snprintf(text, sizeof text, "%s ago", format_time_span(span, (uint64_t)us));
-	text_print(out, "%-19s", text);
+	snprintf(ago, sizeof ago, "%s ago", text_time(us));
+	text_print(out, "%-19s", us < 0 || us > DAY_US ? text_clock(wall_us) : ago);
 }
 
 static void node_line(FILE *out, const json_t *disk, const json_t *node)
@@ -94,9 +89,9 @@ static void put_groups(FILE *out, const json_t *place)
 static void put_value(FILE *out, const char *name, const json_t *value)
 {
 	if (ends_with(name, "_wall_us"))
-		text_put_clock(out, json_integer_value(value), true);
+		fputs(text_clock_ms(json_integer_value(value)), out);
 	else if (ends_with(name, "_us"))
-		text_put_time(out, json_integer_value(value));
+		fputs(text_time(json_integer_value(value)), out);
 	else if (json_is_array(value))
 		text_put_names(out, value, ", ");
 	else if (json_is_boolean(value))

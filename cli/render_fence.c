@@ -11,7 +11,6 @@
 
 #define TEXT_LEFT  23 /* of lines that go on */
 #define TEXT_RIGHT 80
-#define WORD_SIZE  32
 
 /* Below the line that it belongs to; none if it is empty. */
 static void text_lines(FILE *out, const char *text, size_t left)
@@ -25,35 +24,25 @@ static void text_lines(FILE *out, const char *text, size_t left)
 
 /* ---- an order ---- */
 
-static void in_time(FILE *out, json_int_t us)
-{
-	if (us > 0) {
-		fputs("in ", out);
-		text_put_time(out, us);
-	} else {
-		fputs("at once", out);
-	}
-}
-
 bool render_fence_state(const struct render *render, const json_t *row)
 {
 	const char *state = field_string(row, "state"), *by = field_string(row, "executor");
 	json_int_t wait_us = field_integer(row, "wait_us");
+	const char *wait = wait_us > 0 ? text_time(wait_us) : "";
 	FILE *out = render->out;
 
 	by = *by ? by : "nobody";
 	if (strcmp(state, "delayed") == 0) {
-		text_print(out, "to be fenced by %s ", by);
-		in_time(out, wait_us);
+		text_print(out, "to be fenced by %s %s%s", by, wait_us > 0 ? "in " : "at once",
+			   wait);
 	} else if (strcmp(state, "running") == 0) {
 		text_print(out, "being fenced by %s", by);
 		if (field_integer(row, "level") > 0)
 			fprintf(out, ", level %lld, attempt %lld", field_integer(row, "level"),
 				field_integer(row, "try"));
 	} else if (strcmp(state, "failed") == 0) {
-		text_print(out, "fencing by %s failed%s", by, wait_us > 0 ? ", next attempt " : "");
-		if (wait_us > 0)
-			in_time(out, wait_us);
+		text_print(out, "fencing by %s failed%s%s", by,
+			   wait_us > 0 ? ", next attempt in " : "", wait);
 	} else if (strcmp(state, "confirmed") == 0) {
 		text_print(out, "fenced by %s", by);
 	} else {
@@ -121,13 +110,10 @@ static void ago(const struct render *render, const json_t *fencing, json_int_t w
 {
 	int64_t us = us_between(wall_us, field_integer(fencing, "now_wall_us"));
 
-	if (us < 0) {
-		fputs("at ", render->out);
-		text_put_clock(render->out, wall_us, false);
-		return;
-	}
-	text_put_time(render->out, us);
-	fputs(" ago", render->out);
+	if (us < 0)
+		fprintf(render->out, "at %s", text_clock(wall_us));
+	else
+		fprintf(render->out, "%s ago", text_time(us));
 }
 
 /* What this server's own check of one device said, and when. */
@@ -142,13 +128,10 @@ static void device(const struct render *render, const json_t *fencing, const jso
 	if (wall_us > 0) {
 		fputs(", ", render->out);
 		ago(render, fencing, wall_us);
-		fputs(", ", render->out);
-		text_put_time(render->out, field_integer(row, "took_us"));
+		fprintf(render->out, ", %s", text_time(field_integer(row, "took_us")));
 	}
-	if (off_us > 0) {
-		fputs("; off ", render->out);
-		text_put_time(render->out, off_us);
-	}
+	if (off_us > 0)
+		fprintf(render->out, "; off %s", text_time(off_us));
 	fputc('\n', render->out);
 	if (!field_is(row, "status", "Normal"))
 		text_lines(render->out, field_string(row, "text"), TEXT_LEFT);
@@ -263,25 +246,21 @@ void render_fence(const struct render *render, const json_t *fencing)
 
 static void history_order(const struct render *render, const json_t *row)
 {
-	bool ok = field_bool(row, "ok"), off = field_is(row, "order", "off");
+	bool ok = field_bool(row, "ok");
+	const char *result = !ok ? "failed" : field_is(row, "order", "off") ? "confirmed" : "done";
 	FILE *out = render->out;
 	const json_t *step;
 
-	text_put_clock(out, field_integer(row, "wall_us"), false);
-	text_print(out, "  %-8s  %-6s  %-9s  ", field_string(row, "server"),
-		   field_string(row, "order"),
-		   !ok	 ? "failed"
-		   : off ? "confirmed"
-			 : "done");
-	text_put_time(out, field_integer(row, "took_us"));
-	text_print(out, ", level %lld, %s\n", field_integer(row, "level"), field_string(row, "by"));
+	text_print(out, "%s  %-8s  %-6s  %-9s  %s, level %lld, %s\n",
+		   text_clock(field_integer(row, "wall_us")), field_string(row, "server"),
+		   field_string(row, "order"), result, text_time(field_integer(row, "took_us")),
+		   field_integer(row, "level"), field_string(row, "by"));
 	if (render->detail || !ok)
 		text_lines(out, field_string(row, "text"), 21);
 	field_each (step, render->detail ? row : NULL, "steps") {
-		text_print(out, "%-21s%s %s: %s, ", "", field_string(step, "device"),
-			   field_string(step, "step"), field_bool(step, "ok") ? "ok" : "failed");
-		text_put_time(out, field_integer(step, "took_us"));
-		fputc('\n', out);
+		text_print(out, "%-21s%s %s: %s, %s\n", "", field_string(step, "device"),
+			   field_string(step, "step"), field_bool(step, "ok") ? "ok" : "failed",
+			   text_time(field_integer(step, "took_us")));
 		text_lines(out, field_string(step, "text"), 23);
 	}
 }

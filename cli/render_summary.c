@@ -218,10 +218,9 @@ static void arbiter_lines(const struct render *render, const json_t *status)
 			   field_is(arbiter, "status", "Normal") ? "answers"
 			   : known				 ? "no answer"
 								 : "not asked yet");
-		if (known) {
-			fputs(" since ", out);
-			text_put_clock(out, field_integer(arbiter, "since_wall_us"), false);
-		}
+		if (known)
+			fprintf(out, " since %s",
+				text_clock(field_integer(arbiter, "since_wall_us")));
 		if (render->detail)
 			fprintf(out, " (%lld of %lld questions answered, round trip %.1f ms)",
 				field_integer(arbiter, "answered"), field_integer(arbiter, "asked"),

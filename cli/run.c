@@ -3,7 +3,6 @@
 #include "cli/cli.h"
 #include "util/distance.h"
 
-#include <errno.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -86,17 +85,16 @@ static void consider_options(struct guess *guess, const char *word,
 
 #define NO_GUESS ((struct guess){NULL, 3}) /* further away is no typing error */
 
-static enum cli_exit unknown_option(struct cli *cli, const struct cli_command *command,
-				    const char *word)
+static _Noreturn void unknown_option(struct cli *cli, const struct cli_command *command,
+				     const char *word)
 {
 	struct guess guess = NO_GUESS;
 
 	consider_options(&guess, word, command ? command->options : NULL);
 	consider_options(&guess, word, cli_common_options);
 	if (guess.name)
-		return cli_usage(cli, "unknown option '--%s'; did you mean '--%s'?", word,
-				 guess.name);
-	return cli_usage(cli, "unknown option '--%s'", word);
+		cli_usage(cli, "unknown option '--%s'; did you mean '--%s'?", word, guess.name);
+	cli_usage(cli, "unknown option '--%s'", word);
 }
 
 /* Whether `command` is "first" or "first second", or with `second` NULL begins so. */
@@ -111,7 +109,7 @@ static bool is_command(const struct cli_command *command, const char *first, con
 	return command->name[n] == ' ' && (!second || strcmp(command->name + n + 1, second) == 0);
 }
 
-static enum cli_exit unknown_command(struct cli *cli, const char *first, const char *second)
+static _Noreturn void unknown_command(struct cli *cli, const char *first, const char *second)
 {
 	struct guess guess = NO_GUESS;
 	const struct cli_command *c;
@@ -120,30 +118,29 @@ static enum cli_exit unknown_command(struct cli *cli, const char *first, const c
 	for (c = cli_commands; c->name && !is_command(c, first, NULL); c++)
 		;
 	if (c->name && !second)
-		return cli_usage(cli, "'%s' needs one more word, as in 'holdfast %s'", first,
-				 c->name);
+		cli_usage(cli, "'%s' needs one more word, as in 'holdfast %s'", first, c->name);
 	snprintf(text, sizeof(text), "%.60s%s%.60s", first, second && c->name ? " " : "",
 		 second && c->name ? second : "");
 	for (const struct cli_command *k = cli_commands; k->name; k++)
 		consider(&guess, text, k->name);
 	if (guess.name)
-		return cli_usage(cli, "unknown command '%s'; did you mean '%s'?", text, guess.name);
-	return cli_usage(cli, "unknown command '%s'", text);
+		cli_usage(cli, "unknown command '%s'; did you mean '%s'?", text, guess.name);
+	cli_usage(cli, "unknown command '%s'", text);
 }
 
 /* ---- reading the line ---- */
 
 /* The command line while it is read. */
 struct line {
-	int argc, at;
-	char **argv;
+	int at;
+	char *const *argv;
 	const char *words[2 + CLI_ARGS_MAX + 1]; /* what is no option: command and arguments */
 	unsigned int n_words;
 	bool help, version, only_words;
 };
 
-static enum cli_exit set_common(struct cli *cli, struct line *line, const struct cli_option *option,
-				const char *value)
+static void set_common(struct cli *cli, struct line *line, const struct cli_option *option,
+		       const char *value)
 {
 	if (strcmp(option->name, "json") == 0)
 		cli->json = true;
@@ -154,33 +151,25 @@ static enum cli_exit set_common(struct cli *cli, struct line *line, const struct
 	else if (strcmp(option->name, "host") == 0 && *value)
 		cli->host = value;
 	else if (strcmp(option->name, "host") == 0)
-		return cli_usage(cli, "--host needs the name or address of a node");
+		cli_usage(cli, "--host needs the name or address of a node");
 	else if (*value)
 		cli->socket = value;
 	else
-		return cli_usage(cli, "--socket needs a path");
-	return CLI_OK;
+		cli_usage(cli, "--socket needs a path");
 }
 
 /* The argument of an option: behind its '=', in the rest of a short one, or the next word. */
-static enum cli_exit take_value(struct cli *cli, struct line *line, const struct cli_option *option,
-				const char *attached, const char **ret)
+static const char *take_value(struct cli *cli, struct line *line, const struct cli_option *option,
+			      const char *attached)
 {
-	if (!option->argument) {
-		if (attached)
-			return cli_usage(cli, "option '--%s' takes no argument", option->name);
-		*ret = "";
-		return CLI_OK;
-	}
-	if (attached || *option->argument == '=') {
-		*ret = attached ? attached : "";
-		return CLI_OK;
-	}
-	if (line->at + 1 >= line->argc)
-		return cli_usage(cli, "option '--%s' needs an argument: %s", option->name,
-				 option->argument);
-	*ret = line->argv[++line->at];
-	return CLI_OK;
+	if (!option->argument && attached)
+		cli_usage(cli, "option '--%s' takes no argument", option->name);
+	if (!option->argument || attached || *option->argument == '=')
+		return attached ? attached : "";
+	if (!line->argv[line->at + 1])
+		cli_usage(cli, "option '--%s' needs an argument: %s", option->name,
+			  option->argument);
+	return line->argv[++line->at];
 }
 
 /* By its name, as in "--name=value", or by its letter. */
@@ -195,32 +184,30 @@ static const struct cli_option *find_option(const struct cli_option *options, co
 	return NULL;
 }
 
-static enum cli_exit read_option(struct cli *cli, struct line *line,
-				 const struct cli_command *command, struct cli_args *args)
+static void read_option(struct cli *cli, struct line *line, const struct cli_command *command,
+			struct cli_args *args)
 {
-	const char *word = line->argv[line->at], *attached = word[2] ? word + 2 : NULL, *value = "";
+	const char *word = line->argv[line->at], *attached = word[2] ? word + 2 : NULL, *value;
 	const struct cli_option *own = find_option(command ? command->options : NULL, word);
 	const struct cli_option *option = own ? own : find_option(cli_common_options, word);
-	enum cli_exit code;
 
 	if (!command && strcmp(word, "--version") == 0) {
 		line->version = true;
-		return CLI_OK;
+		return;
 	}
 	if (word[1] == '-') {
 		attached = strchr(word, '=');
 		attached = attached ? attached + 1 : NULL;
 	}
+	if (!option && word[1] == '-')
+		unknown_option(cli, command, word + 2);
 	if (!option)
-		return word[1] == '-' ? unknown_option(cli, command, word + 2)
-				      : cli_usage(cli, "unknown option '%s'", word);
-	code = take_value(cli, line, option, attached, &value);
-	if (code != CLI_OK)
-		return code;
-	if (!command || !own)
-		return set_common(cli, line, option, value);
-	args->value[own - command->options] = value;
-	return CLI_OK;
+		cli_usage(cli, "unknown option '%s'", word);
+	value = take_value(cli, line, option, attached);
+	if (command && own)
+		args->value[own - command->options] = value;
+	else
+		set_common(cli, line, option, value);
 }
 
 static const struct cli_command *find_command(const struct line *line, unsigned int *ret_words)
@@ -237,57 +224,48 @@ static const struct cli_command *find_command(const struct line *line, unsigned 
 	return NULL;
 }
 
-static enum cli_exit read_word(struct cli *cli, struct line *line,
-			       const struct cli_command *command)
+static void read_word(struct cli *cli, struct line *line, const struct cli_command *command)
 {
 	unsigned int max = command ? command->args_max + (strchr(command->name, ' ') ? 2 : 1) : 2;
 
 	if (command && line->n_words >= max)
-		return cli_usage(cli, "'%s' is one argument too many", line->argv[line->at]);
+		cli_usage(cli, "'%s' is one argument too many", line->argv[line->at]);
 	line->words[line->n_words++] = line->argv[line->at];
-	return CLI_OK;
 }
 
-/* Reads the whole line. *ret_command is NULL if there is none on it (then it is not needed). */
-static enum cli_exit read_line(struct cli *cli, struct line *line, struct cli_args *args,
-			       const struct cli_command **ret_command)
+/* Reads the whole line. NULL: there is no command on it (then it is not needed). */
+static const struct cli_command *read_line(struct cli *cli, struct line *line,
+					   struct cli_args *args)
 {
 	const struct cli_command *command = NULL;
-	enum cli_exit code = CLI_OK;
 	unsigned int n = 0;
 
-	for (; line->at < line->argc && code == CLI_OK; line->at++) {
-		const char *word = line->argv[line->at];
-
+	for (const char *word; (word = line->argv[line->at]); line->at++) {
 		if (line->only_words || word[0] != '-' || word[1] == '\0')
-			code = read_word(cli, line, command);
+			read_word(cli, line, command);
 		else if (strcmp(word, "--") == 0)
 			line->only_words = true;
 		else
-			code = read_option(cli, line, command, args);
-		if (!command && line->n_words > 0 && code == CLI_OK) {
+			read_option(cli, line, command, args);
+		if (!command && line->n_words > 0) {
 			command = find_command(line, &n);
 			if (command)
 				cli->command = command->name;
 			else if (line->n_words == 2)
-				return unknown_command(cli, line->words[0], line->words[1]);
+				unknown_command(cli, line->words[0], line->words[1]);
 		}
 	}
-	if (code != CLI_OK)
-		return code;
 	if (!command && line->n_words > 0 && !line->help)
-		return unknown_command(cli, line->words[0], NULL);
+		unknown_command(cli, line->words[0], NULL);
+	if (!command)
+		return NULL;
 	for (unsigned int i = n; i < line->n_words; i++)
 		args->arg[i - n] = line->words[i];
-	if (command) {
-		args->options = command->options;
-		args->with = command->with;
-	}
-	if (command && !line->help && line->n_words - n < command->args_min)
-		return cli_usage(cli, "'%s' needs an argument: %s", command->name,
-				 command->arguments);
-	*ret_command = command;
-	return CLI_OK;
+	args->options = command->options;
+	args->with = command->with;
+	if (!line->help && line->n_words - n < command->args_min)
+		cli_usage(cli, "'%s' needs an argument: %s", command->name, command->arguments);
+	return command;
 }
 
 /* ---- the commands about the program itself ---- */
@@ -318,7 +296,7 @@ enum cli_exit cli_help(struct cli *cli, const struct cli_args *args)
 			print_summary(cli->out, c);
 		return CLI_OK;
 	}
-	return unknown_command(cli, args->arg[0], args->arg[1]);
+	unknown_command(cli, args->arg[0], args->arg[1]);
 }
 
 static bool is_terminal(FILE *f)
@@ -335,38 +313,42 @@ static bool obeys_sequences(FILE *out)
 	return is_terminal(out) && term && *term && strcmp(term, "dumb") != 0;
 }
 
-enum cli_exit cli_run(int argc, char **argv, FILE *in, FILE *out, FILE *err)
+/* `given->with` are the words of the command line. */
+static enum cli_exit run_line(struct cli *cli, const struct cli_args *given)
 {
 	const char *socket = getenv("HOLDFAST_SOCKET");
 	const char *no_color = getenv("NO_COLOR");
-	struct cli cli = {.in = in,
-			  .out = out,
-			  .err = err,
-			  .interactive = is_terminal(in),
-			  .terminal = obeys_sequences(out),
-			  .color = obeys_sequences(out) && !(no_color && *no_color),
-			  .socket = socket && *socket ? socket : CTL_SOCKET_PATH,
-			  .command = ""};
-	struct line line = {.argc = argc, .argv = argv, .at = 1};
-	const struct cli_command *command = NULL;
+	struct line line = {.argv = given->with, .at = 1};
+	const struct cli_command *command;
 	struct cli_args args = {0};
-	enum cli_exit code = read_line(&cli, &line, &args, &command);
 
-	if (code != CLI_OK)
-		return code;
+	cli->interactive = is_terminal(cli->in);
+	cli->terminal = obeys_sequences(cli->out);
+	cli->color = cli->terminal && !(no_color && *no_color);
+	cli->socket = socket && *socket ? socket : CTL_SOCKET_PATH;
+	cli->command = "";
+	command = read_line(cli, &line, &args);
 	if (line.version)
-		return cli_version(&cli, &args);
-	if (line.help || !command) {
-		if (command)
-			print_command_help(cli.out, command);
-		else
-			print_overview(line.help ? cli.out : cli.err);
-		return line.help ? CLI_OK : CLI_USAGE;
-	}
-	code = command->run(&cli, &args);
-	if (fflush(out) != 0 || ferror(out)) {
-		fprintf(err, "holdfast: cannot write: %s\n", strerror(errno));
-		return code == CLI_OK ? CLI_FAILED : code;
-	}
-	return code;
+		return cli_version(cli, &args);
+	if (command && !line.help)
+		return command->run(cli, &args);
+	if (command)
+		print_command_help(cli->out, command);
+	else
+		print_overview(line.help ? cli->out : cli->err);
+	return line.help ? CLI_OK : CLI_USAGE;
+}
+
+enum cli_exit cli_run_apart(char **argv, FILE *in, FILE *out, FILE *err)
+{
+	struct cli cli = {.in = in, .out = out, .err = err};
+
+	return cli_apart(&cli, run_line, &(struct cli_args){.with = argv});
+}
+
+void cli_run(char **argv, FILE *in, FILE *out, FILE *err)
+{
+	struct cli cli = {.in = in, .out = out, .err = err};
+
+	cli_end(&cli, run_line(&cli, &(struct cli_args){.with = argv}));
 }

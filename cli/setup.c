@@ -19,11 +19,10 @@
 /* Quietly: it is not there at once. */
 static bool is_well(const struct cli *cli)
 {
-	_cleanup_json_ json_t *status = NULL;
-	struct cli quiet = call_quietly(cli);
+	struct cli quiet = cli_quietly(cli);
+	_cleanup_json_ json_t *status = call_status(&quiet);
 
-	return call_status(&quiet, &status) == CLI_OK &&
-	       field_is(field_object(status, "verdict"), "level", "healthy");
+	return field_is(field_object(status, "verdict"), "level", "healthy");
 }
 
 static enum cli_exit show(struct cli *cli)
@@ -36,7 +35,7 @@ static enum cli_exit show(struct cli *cli)
 	while (!is_well(cli) && !ha_time_reached(until, clock_boot()))
 		(void)usleep(LOOK_US);
 	(void)execv("/proc/self/exe", argv);
-	return cli_fail(cli, CLI_FAILED, "Error", "to see the cluster: holdfast status");
+	cli_fail(cli, CLI_FAILED, "Error", "to see the cluster: holdfast status");
 }
 
 /* The new machine is there; now the others take the configuration that has it. */
@@ -48,9 +47,9 @@ static enum cli_exit bring_in(struct cli *cli)
 
 	fflush(cli->out);
 	(void)execv("/proc/self/exe", argv);
-	return cli_fail(cli, CLI_FAILED, "Error",
-			"to bring the new node in: holdfast config apply "
-			"/etc/holdfast/holdfast.conf.next");
+	cli_fail(cli, CLI_FAILED, "Error",
+		 "to bring the new node in: holdfast config apply "
+		 "/etc/holdfast/holdfast.conf.next");
 }
 
 /* As "name=value", ended by a NULL. */
@@ -70,23 +69,19 @@ enum cli_exit cli_setup(struct cli *cli, const struct cli_args *args)
 	enum cli_exit code;
 
 	if (cli->host || cli->json)
-		return cli_usage(
-			cli, "'%s' is interactive and works on this machine only: it has no --%s",
-			cli->command, cli->host ? "host" : "json");
+		cli_usage(cli, "'%s' is interactive and works on this machine only: it has no --%s",
+			  cli->command, cli->host ? "host" : "json");
 	if (args->arg[1])
-		return key_refuse(cli, "'holdfast join ADDRESS', which asks for it");
+		key_refuse(cli, "'holdfast join ADDRESS', which asks for it");
 	add(argv, asks ? "address" : "node", args->arg[0]);
 	for (const struct cli_option *o = args->options; o && o->name; o++)
 		add(argv, o->name, cli_value(args, o->name));
 	if (asks && !cli->interactive && !cli_has(args, "yes"))
-		code = cli_usage(cli,
-				 "'%s' asks questions. Without a terminal, to take what it "
-				 "proposes: --yes",
-				 cli->command);
-	else
-		code = tool_run(cli, argv);
-	for (char **a = argv + 2; *a; a++)
-		free(*a);
+		cli_usage(cli,
+			  "'%s' asks questions. Without a terminal, to take what it "
+			  "proposes: --yes",
+			  cli->command);
+	code = tool_run(cli, argv);
 	if (code == CLI_OK && adds)
 		return bring_in(cli);
 	/* Without systemd it was said what to start. */
@@ -103,11 +98,11 @@ enum cli_exit cli_keygen(struct cli *cli, const struct cli_args *args)
 	int r = hb_keys_generate(file, rotate, error);
 
 	if (r == -EEXIST)
-		return cli_fail(cli, CLI_FAILED, "Exists",
-				"'%s' exists. To add a new key to it: --rotate", file);
+		cli_fail(cli, CLI_FAILED, "Exists", "'%s' exists. To add a new key to it: --rotate",
+			 file);
 	if (r < 0)
-		return cli_fail(cli, r == -EACCES || r == -EPERM ? CLI_DENIED : CLI_FAILED, "Error",
-				"%s", *error ? error : strerror(-r));
+		cli_fail(cli, r == -EACCES || r == -EPERM ? CLI_DENIED : CLI_FAILED, "Error", "%s",
+			 *error ? error : strerror(-r));
 	if (cli->json)
 		return cli_print_json(cli,
 				      json_pack("{s:s, s:b}", "file", file, "rotated", rotate));

@@ -28,16 +28,13 @@ static void say_messages(const struct cli *cli, const json_t *sites)
 
 enum cli_exit cli_site_list(struct cli *cli, const struct cli_args *)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	struct render render = {.out = cli->out, .color = cli->color};
-	enum cli_exit code;
+	const struct render render = {.out = cli->out, .color = cli->color};
+	json_t *reply;
 
 	call_member(cli, cli->err);
-	code = call_agent(cli, "SiteList", NULL, CALL_TIMEOUT_US, &reply);
-	if (code != CLI_OK)
-		return code;
+	reply = call_agent(cli, "SiteList", NULL, CALL_TIMEOUT_US);
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
+		return cli_print_json(cli, reply);
 	render_rows(&render, fields_of_site, json_object_get(reply, "sites"));
 	say_messages(cli, reply);
 	return CLI_OK;
@@ -52,62 +49,48 @@ static enum cli_exit make_key(struct cli *cli)
 }
 
 /* The site with this number, when it is connected or the time is over. */
-static enum cli_exit wait_for_site(struct cli *cli, json_int_t id, json_t **ret)
+static json_t *wait_for_site(struct cli *cli, json_int_t id)
 {
 	ha_time end = ha_time_add(clock_boot(), CONNECT_US);
-	const json_t *site;
-	enum cli_exit code;
 
 	for (;;) {
-		_cleanup_json_ json_t *reply = NULL;
+		_cleanup_json_ json_t *reply = call_agent(cli, "SiteList", NULL, CALL_TIMEOUT_US);
+		bool last = !ha_time_before(clock_boot(), end);
+		json_t *site;
 
-		code = call_agent(cli, "SiteList", NULL, CALL_TIMEOUT_US, &reply);
-		if (code != CLI_OK)
-			return code;
-		field_each (site, reply, "sites") {
-			bool last = !ha_time_before(clock_boot(), end);
-
-			if (field_integer(site, "id") != id ||
-			    (!last && !field_is(site, "state", "connected")))
-				continue;
-			*ret = json_copy((json_t *)(uintptr_t)site);
-			return CLI_OK;
-		}
-		if (!ha_time_before(clock_boot(), end))
-			return cli_fail(cli, CLI_FAILED, "NoSuchSite", "the site was removed");
+		field_each (site, reply, "sites")
+			if (field_integer(site, "id") == id &&
+			    (last || field_is(site, "state", "connected")))
+				return json_incref(site);
+		if (last)
+			cli_fail(cli, CLI_FAILED, "NoSuchSite", "the site was removed");
 		(void)poll(NULL, 0, LOOK_MS);
 	}
 }
 
 static enum cli_exit use_key(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *reply = NULL, *site = NULL;
+	const json_t *reply, *site;
 	char key[KEY_SIZE];
-	enum cli_exit code = key_read(cli, args, key);
 
-	if (code == CLI_OK)
-		code = call_agent(cli, "SiteComplete", json_pack("{s:s}", "key", key),
-				  ACCEPT_TIMEOUT_US, &reply);
+	key_read(cli, args, key);
+	reply = call_agent(cli, "SiteComplete", json_pack("{s:s}", "key", key), ACCEPT_TIMEOUT_US);
 	explicit_bzero(key, sizeof key);
-	if (code == CLI_OK)
-		code = wait_for_site(cli, field_integer(reply, "id"), &site);
-	if (code != CLI_OK)
-		return code;
+	site = wait_for_site(cli, field_integer(reply, "id"));
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:O}", "site", site));
-	if (field_is(site, "state", "connected"))
-		text_print(cli->out, "paired with %s\n", field_string(site, "name"));
-	else
-		return cli_fail(cli, CLI_FAILED, "NotConnected",
-				"paired with %s, but there is no connection yet: %s",
-				field_string(site, "name"), field_string(site, "message"));
+	if (!field_is(site, "state", "connected"))
+		cli_fail(cli, CLI_FAILED, "NotConnected",
+			 "paired with %s, but there is no connection yet: %s",
+			 field_string(site, "name"), field_string(site, "message"));
+	text_print(cli->out, "paired with %s\n", field_string(site, "name"));
 	return CLI_OK;
 }
 
 enum cli_exit cli_site_pair(struct cli *cli, const struct cli_args *args)
 {
 	if (args->arg[0])
-		return key_refuse(cli, "--key");
+		key_refuse(cli, "--key");
 	call_member(cli, cli->err);
 	return cli_has(args, "key") ? use_key(cli, args) : make_key(cli);
 }
@@ -116,22 +99,14 @@ enum cli_exit cli_site_pair(struct cli *cli, const struct cli_args *args)
 
 enum cli_exit cli_site_remove(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code = CLI_OK;
-	char question[80];
+	json_t *reply;
 
-	(void)snprintf(question, sizeof question, "End the pairing with site %.40s", args->arg[0]);
-	if (!cli_has(args, "yes"))
-		code = confirm_ask(cli, "--yes", question);
-	if (code != CLI_OK)
-		return code;
+	confirm(cli, args, "End the pairing with site %.40s", args->arg[0]);
 	call_member(cli, cli->err);
-	code = call_agent(cli, "SiteRemove", json_pack("{s:s}", "site", args->arg[0]),
-			  ACCEPT_TIMEOUT_US, &reply);
-	if (code != CLI_OK)
-		return code;
+	reply = call_agent(cli, "SiteRemove", json_pack("{s:s}", "site", args->arg[0]),
+			   ACCEPT_TIMEOUT_US);
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
+		return cli_print_json(cli, reply);
 	text_print(cli->out, "site %s: removed here. Remove it at the other cluster, too\n",
 		   args->arg[0]);
 	return CLI_OK;
@@ -141,16 +116,11 @@ enum cli_exit cli_site_remove(struct cli *cli, const struct cli_args *args)
 
 enum cli_exit cli_site_status(struct cli *cli, const struct cli_args *)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code = call_agent(cli, "SiteStatus", NULL, CALL_TIMEOUT_US, &reply);
+	json_t *reply = call_agent(cli, "SiteStatus", NULL, CALL_TIMEOUT_US);
 	const json_t *site;
-	bool failover;
 
-	if (code != CLI_OK)
-		return code;
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
-	failover = field_bool(reply, "failover");
+		return cli_print_json(cli, reply);
 	field_each (site, reply, "sites")
 		text_print(cli->out, "%-20s %s%s\n", field_string(site, "name"),
 			   field_string(site, "status"),
@@ -158,7 +128,7 @@ enum cli_exit cli_site_status(struct cli *cli, const struct cli_args *)
 	if (*field_string(reply, "message"))
 		text_print(cli->out, "%s\n", field_string(reply, "message"));
 	text_print(cli->out, "If a site is lost, the other one becomes active %s\n",
-		   failover ? "by itself" : "only by command");
+		   field_bool(reply, "failover") ? "by itself" : "only by command");
 	return field_is(reply, "status", "unknown") ? CLI_FAILED : CLI_OK;
 }
 
@@ -171,18 +141,15 @@ enum cli_exit cli_site_promote(struct cli *cli, const struct cli_args *args)
 
 enum cli_exit cli_site_failover(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *reply = NULL;
 	bool on = strcmp(args->arg[0], "on") == 0;
-	enum cli_exit code;
+	json_t *reply;
 
 	if (!on && strcmp(args->arg[0], "off") != 0)
-		return cli_fail(cli, CLI_USAGE, "Usage", "site failover: say on or off");
-	code = call_agent(cli, "SiteFailover", json_pack("{s:b}", "enabled", on), ACCEPT_TIMEOUT_US,
-			  &reply);
-	if (code != CLI_OK)
-		return code;
+		cli_fail(cli, CLI_USAGE, "Usage", "site failover: say on or off");
+	reply = call_agent(cli, "SiteFailover", json_pack("{s:b}", "enabled", on),
+			   ACCEPT_TIMEOUT_US);
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
+		return cli_print_json(cli, reply);
 	text_print(cli->out, "a lost site is %s\n",
 		   on ? "replaced by itself again, where site.failover says so"
 		      : "not replaced by itself any more");

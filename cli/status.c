@@ -15,24 +15,6 @@
 #define WATCH_DEFAULT_US (2 * USEC_PER_SEC)
 #define WATCH_MIN_US	 (100 * USEC_PER_MSEC)
 
-/* "--watch" alone has its default; *ret_us is 0 without it. */
-static enum cli_exit read_option(struct cli *cli, const struct cli_args *args, uint64_t *ret_us)
-{
-	const char *text = cli_value(args, "watch");
-	uint64_t us = text ? WATCH_DEFAULT_US : 0;
-	enum cli_exit code;
-
-	if (text && *text) {
-		code = cli_time(cli, args, "watch", &us);
-		if (code != CLI_OK)
-			return code;
-		if (us < WATCH_MIN_US)
-			return cli_usage(cli, "--watch: at least 0.1 seconds");
-	}
-	*ret_us = us;
-	return CLI_OK;
-}
-
 /* Draws over what is there: clearing the screen first would flicker. */
 static void redraw(FILE *out, const char *text)
 {
@@ -48,25 +30,22 @@ static void redraw(FILE *out, const char *text)
 }
 
 /* One picture, with the agent's absence as a picture too. */
-static void show_once(struct cli *cli, const struct cli_args *args, watch_picture picture,
-		      const void *what)
+static void show_once(struct cli *cli, const struct cli_args *args, cli_function *picture)
 {
 	_cleanup_free_ char *text = NULL;
 	struct cli inner = *cli;
-	size_t n = 0;
-	FILE *f = open_memstream(&text, &n);
 
-	if (!f)
+	inner.out = cli_capture();
+	if (!inner.out)
 		return; /* no memory now: the next round tries again */
-	inner.out = f;
 	inner.json_lines = true;
 	if (!cli->json) {
-		inner.err = f;
-		text_put_clock(f, (int64_t)clock_wall_us(), false);
-		fputc('\n', f);
+		inner.err = inner.out;
+		fprintf(inner.out, "%s\n", text_clock((int64_t)clock_wall_us()));
 	}
-	(void)picture(&inner, args, what);
-	if (fclose(f) != 0)
+	(void)cli_apart(&inner, picture, args);
+	text = cli_captured(inner.out);
+	if (!text)
 		return;
 	if (cli->json)
 		fputs(text, cli->out);
@@ -76,21 +55,18 @@ static void show_once(struct cli *cli, const struct cli_args *args, watch_pictur
 		fprintf(cli->out, "%s\n", text);
 }
 
-enum cli_exit watch_show(struct cli *cli, const struct cli_args *args, watch_picture picture,
-			 const void *what)
+enum cli_exit watch_show(struct cli *cli, const struct cli_args *args, cli_function *picture)
 {
-	uint64_t us = 0;
-	enum cli_exit code = read_option(cli, args, &us);
-	struct timespec pause;
+	const char *text = cli_value(args, "watch");
+	uint64_t us = text && *text ? cli_time(cli, args, "watch", 0) : WATCH_DEFAULT_US;
+	struct timespec pause = {(time_t)(us / USEC_PER_SEC), (long)(us % USEC_PER_SEC) * 1000};
 
-	if (code != CLI_OK)
-		return code;
-	if (us == 0)
-		return picture(cli, args, what);
-	pause.tv_sec = (time_t)(us / USEC_PER_SEC);
-	pause.tv_nsec = (long)(us % USEC_PER_SEC) * 1000;
+	if (!text)
+		return picture(cli, args);
+	if (us < WATCH_MIN_US)
+		cli_usage(cli, "--watch: at least 0.1 seconds");
 	for (;;) { /* until a signal ends the program, or nobody reads any more */
-		show_once(cli, args, picture, what);
+		show_once(cli, args, picture);
 		if (fflush(cli->out) != 0)
 			return CLI_FAILED;
 		(void)nanosleep(&pause, NULL);
@@ -126,8 +102,7 @@ static const struct render_kind *kind_of(const struct view_option *view)
 	return kind;
 }
 
-static enum cli_exit choose_view(struct cli *cli, const struct cli_args *args,
-				 const struct view_option **ret)
+static const struct view_option *choose_view(struct cli *cli, const struct cli_args *args)
 {
 	const struct view_option *chosen = NULL;
 
@@ -135,16 +110,14 @@ static enum cli_exit choose_view(struct cli *cli, const struct cli_args *args,
 		if (!cli_has(args, views[i].name))
 			continue;
 		if (chosen)
-			return cli_usage(cli, "choose one of --%s and --%s", chosen->name,
-					 views[i].name);
+			cli_usage(cli, "choose one of --%s and --%s", chosen->name, views[i].name);
 		chosen = &views[i];
 	}
 	chosen = chosen ? chosen : &views[0];
 	if (args->arg[0] && !kind_of(chosen)->member)
-		return cli_usage(cli, "--%s takes no name: '%s' is one argument too many",
-				 chosen->name, args->arg[0]);
-	*ret = chosen;
-	return CLI_OK;
+		cli_usage(cli, "--%s takes no name: '%s' is one argument too many", chosen->name,
+			  args->arg[0]);
+	return chosen;
 }
 
 static enum cli_exit level_exit(const json_t *status)
@@ -161,13 +134,11 @@ static enum cli_exit level_exit(const json_t *status)
 }
 
 /* Puts the settings of the objects of one kind beside what the status says of them. */
-static enum cli_exit add_settings(struct cli *cli, json_t *status, const struct render_kind *of,
-				  const char *name)
+static void add_settings(struct cli *cli, json_t *status, const struct render_kind *of,
+			 const char *name)
 {
-	_cleanup_json_ json_t *reply = NULL;
 	json_t *parameters = json_pack("{s:s, s:s*}", "kind", of->kind, "name", name);
-	enum cli_exit code = call_agent(cli, "GetSettings", parameters, CALL_TIMEOUT_US, &reply);
-	const json_t *object;
+	const json_t *reply = call_agent(cli, "GetSettings", parameters, CALL_TIMEOUT_US), *object;
 
 	field_each (object, reply, "objects") {
 		json_t *row = status;
@@ -177,19 +148,6 @@ static enum cli_exit add_settings(struct cli *cli, json_t *status, const struct 
 		if (row)
 			(void)json_object_set(row, "settings", json_object_get(object, "text"));
 	}
-	return code;
-}
-
-/* --detail: of what is shown. */
-static enum cli_exit add_details(struct cli *cli, json_t *status, const struct view_option *view,
-				 const char *name)
-{
-	enum cli_exit code = CLI_OK;
-
-	for (const struct render_kind *k = render_kinds; k->part && code == CLI_OK; k++)
-		if (k->kind && view->parts & k->part)
-			code = add_settings(cli, status, k, name);
-	return code;
 }
 
 /* What would protect a cluster better in which nothing is wrong. */
@@ -213,11 +171,10 @@ static void print_advice(FILE *out, const json_t *status)
 }
 
 /* Asks once and prints to cli->out. */
-static enum cli_exit show(struct cli *cli, const struct cli_args *args, const void *what)
+static enum cli_exit show(struct cli *cli, const struct cli_args *args)
 {
-	const struct view_option *view = what;
+	const struct view_option *view = choose_view(cli, args);
 	const struct render_kind *kind = kind_of(view);
-	_cleanup_json_ json_t *status = NULL;
 	const char *name = args->arg[0];
 	const struct render render = {.out = cli->out,
 				      .color = cli->color,
@@ -227,21 +184,19 @@ static enum cli_exit show(struct cli *cli, const struct cli_args *args, const vo
 				      .only = name};
 	/* maps begin with their title, as those who parse them expect */
 	FILE *say = view->render == render_summary && !cli->json ? cli->out : cli->err;
-	enum cli_exit code = call_status_to_show(cli, cli_has(args, "local") ? NULL : say, &status);
+	json_t *status = call_status_to_show(cli, cli_has(args, "local") ? NULL : say);
 
-	if (code == CLI_OK && name && !field_find(status, kind->member, name))
-		code = cli_fail(cli, CLI_FAILED, "NoSuchObject", "there is no %s '%s'", kind->kind,
-				name);
-	if (code == CLI_OK && render.detail)
-		code = add_details(cli, status, view, name);
-	if (code != CLI_OK)
-		return code;
+	if (name && !field_find(status, kind->member, name))
+		cli_fail(cli, CLI_FAILED, "NoSuchObject", "there is no %s '%s'", kind->kind, name);
+	for (const struct render_kind *k = render_kinds; k->part && render.detail; k++)
+		if (k->kind && view->parts & k->part)
+			add_settings(cli, status, k, name);
 	if (cli->json) { /* of one kind only its list */
 		json_t *rows = kind->member ? render_select(status, kind, name) : NULL;
 
-		code = cli_print_json(cli, rows ? json_pack("{s:o}", kind->member, rows)
-						: json_incref(status));
-		return code == CLI_OK ? level_exit(status) : code;
+		cli_print_json(cli,
+			       rows ? json_pack("{s:o}", kind->member, rows) : json_incref(status));
+		return level_exit(status);
 	}
 	if (view->render == render_summary) {
 		render_verdict(&render, status);
@@ -253,8 +208,6 @@ static enum cli_exit show(struct cli *cli, const struct cli_args *args, const vo
 
 enum cli_exit cli_status(struct cli *cli, const struct cli_args *args)
 {
-	const struct view_option *view = &views[0];
-	enum cli_exit code = choose_view(cli, args, &view);
-
-	return code == CLI_OK ? watch_show(cli, args, show, view) : code;
+	(void)choose_view(cli, args); /* a wrong command line is no picture */
+	return watch_show(cli, args, show);
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "cli/text.h"
 
-#include "util/cleanup.h"
+#include "include/status.h"
 #include "util/parse.h"
 #include "util/utf8.h"
 
@@ -96,14 +96,17 @@ void text_put_column(FILE *f, const char *s, size_t max, size_t width)
 /* One conversion, with what it takes of `args`. Returns its length. */
 static size_t put_argument(FILE *f, const char *format, va_list *args)
 {
-	size_t n = 1 + strspn(format + 1, "+-.0123456789lz");
+	size_t n = 1 + strspn(format + 1, "*+-.0123456789lz");
 	char one[16];
 	va_list copy;
 
 	assert(n + 1 < sizeof one);
 	if (format[n] == 's') {
-		text_put_column(f, va_arg(*args, const char *), TEXT_ALL,
-				(size_t)strtoul(format + 1 + (format[1] == '-'), NULL, 10));
+		size_t width = format[n - 1] == '*'
+				       ? (size_t)va_arg(*args, int)
+				       : strtoul(format + 1 + (format[1] == '-'), NULL, 10);
+
+		text_put_column(f, va_arg(*args, const char *), TEXT_ALL, width);
 		return n + 1;
 	}
 	memcpy(one, format, n + 1);
@@ -175,14 +178,25 @@ void text_put_repeated(FILE *f, char c, size_t n)
 		fputc(c, f);
 }
 
-void text_put_time(FILE *f, int64_t us)
+int text_widest(const json_t *rows, const char *key, const char *title)
 {
-	char text[DURATION_STRLEN];
+	size_t most = strlen(title);
 
-	fputs(format_time_span(text, us > 0 ? (uint64_t)us : 0), f);
+	for (size_t i = 0; i < json_array_size(rows); i++) {
+		size_t n = text_width(field_string(json_array_get(rows, i), key));
+
+		most = n > most ? n : most;
+	}
+	return (int)most;
 }
 
-void text_put_bytes(FILE *f, int64_t bytes)
+char *text_format_time(char *text, int64_t us)
+{
+	static_assert(DURATION_STRLEN <= TEXT_VALUE_SIZE, "it fits");
+	return format_time_span(text, us > 0 ? (uint64_t)us : 0);
+}
+
+char *text_format_bytes(char *text, int64_t bytes)
 {
 	static const char *const units[] = {"MiB", "GiB", "TiB"};
 	double value = (double)bytes / (1 << 20);
@@ -190,23 +204,23 @@ void text_put_bytes(FILE *f, int64_t bytes)
 
 	for (; i < 2 && value >= 1000; i++)
 		value /= 1024;
-	fprintf(f, value < 10 ? "%.2g %s" : "%.4g %s", value, units[i]);
+	snprintf(text, TEXT_VALUE_SIZE, value < 10 ? "%.2g %s" : "%.4g %s", value, units[i]);
+	return text;
 }
 
-void text_put_clock(FILE *f, int64_t wall_us, bool ms)
+char *text_format_clock(char *text, int64_t wall_us, bool ms)
 {
 	time_t seconds = (time_t)(wall_us / 1000000);
-	char text[40];
 	struct tm tm;
+	size_t n = wall_us >= 0 && localtime_r(&seconds, &tm)
+			   ? strftime(text, TEXT_VALUE_SIZE, "%Y-%m-%d %H:%M:%S", &tm)
+			   : 0;
 
-	if (wall_us < 0 || !localtime_r(&seconds, &tm) ||
-	    strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S", &tm) == 0) {
-		fprintf(f, "%*s", ms ? 23 : 19, "-");
-		return;
-	}
-	fputs(text, f);
-	if (ms)
-		fprintf(f, ".%03d", (int)(wall_us % 1000000 / 1000));
+	if (n == 0)
+		snprintf(text, TEXT_VALUE_SIZE, "%*s", ms ? 23 : 19, "-");
+	else if (ms)
+		snprintf(text + n, TEXT_VALUE_SIZE - n, ".%03d", (int)(wall_us % 1000000 / 1000));
+	return text;
 }
 
 void text_put_wrapped(FILE *f, const char *s, size_t left, size_t right)

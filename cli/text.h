@@ -14,7 +14,8 @@
 #include <stdint.h>
 #include <stdio.h>
 
-/* As fprintf(), but so is every %s, with its width in columns ("%-8s"). It knows %c and numbers. */
+/* As fprintf(), but so is every %s, with its width in columns ("%-8s", "%-*s"). It knows %c and
+ * numbers. */
 void text_print(FILE *f, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The same in a colour, if `use`. */
 enum text_color { TEXT_PLAIN, TEXT_GOOD, TEXT_WARNING, TEXT_BAD, TEXT_BOLD, TEXT_COLOR_COUNT_ };
@@ -31,14 +32,23 @@ void text_put_column(FILE *f, const char *s, size_t max, size_t width);
 /* Columns that text_put() needs. */
 size_t text_width(const char *s);
 void text_put_repeated(FILE *f, char c, size_t n);
-/* "300 ms", "1.5 s", "2 h"; less than nothing is "0 s". */
-void text_put_time(FILE *f, int64_t us);
-/* "1.5 GiB", "100 GiB" */
-void text_put_bytes(FILE *f, int64_t bytes);
-/* "2026-11-24 16:30:01.123", or without the milliseconds; a '-' in its last column: not valid. */
-void text_put_clock(FILE *f, int64_t wall_us, bool ms);
+/* Columns that the widest of `title` and of the members `key` of `rows` needs. */
+int text_widest(const json_t *rows, const char *key, const char *title);
 /* Words of `s` between columns `left` and `right`; the first line has been begun at `left`. */
 void text_put_wrapped(FILE *f, const char *s, size_t left, size_t right);
+
+/* Values in words, which last until the end of the block. */
+#define TEXT_VALUE_SIZE 48
+/* "300 ms", "1.5 s", "2 h"; less than nothing is "0 s". */
+#define text_time(us) text_format_time((char[TEXT_VALUE_SIZE]){0}, us)
+/* "1.5 GiB", "100 GiB" */
+#define text_bytes(bytes) text_format_bytes((char[TEXT_VALUE_SIZE]){0}, bytes)
+/* "2026-11-24 16:30:01", and with ".123"; a '-' in its last column: not valid. */
+#define text_clock(wall_us)    text_format_clock((char[TEXT_VALUE_SIZE]){0}, wall_us, false)
+#define text_clock_ms(wall_us) text_format_clock((char[TEXT_VALUE_SIZE]){0}, wall_us, true)
+char *text_format_time(char *text, int64_t us);
+char *text_format_bytes(char *text, int64_t bytes);
+char *text_format_clock(char *text, int64_t wall_us, bool ms);
 
 #define TEXT_ALL ((size_t)-1)
 

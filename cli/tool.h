@@ -11,29 +11,25 @@
 
 #define TOOL "holdfast-tool"
 
-/* Becomes the program, with `input` (NULL: none) as JSON on its standard input. Returns only if
- * that fails. */
-enum cli_exit tool_exec(struct cli *cli, char *const argv[], const json_t *input);
+/* Becomes the program, with `input` (NULL: none) as JSON on its standard input. */
+_Noreturn void tool_exec(struct cli *cli, char *const argv[], const json_t *input);
 
 /* Runs it with our own standard input and output, and returns its exit status. */
 enum cli_exit tool_run(struct cli *cli, char *const argv[]);
 
 /* Runs it likewise and reads one JSON object from its standard output; its standard error is ours.
- * CLI_OK: *ret is the caller's. If the object has a member "error", that is said. */
-_must_check_ enum cli_exit tool_ask(struct cli *cli, char *const argv[], const json_t *input,
-				    json_t **ret);
+ * If the object has a member "error", that is a cli_trouble(). */
+json_t *tool_ask(struct cli *cli, char *const argv[], const json_t *input);
 
 void advice_print(FILE *out, const json_t *status);
 
 cli_function cli_setup, cli_node_remove;
 
 /* What would become of the groups, by the code that decides in the agent. `fault` is an option of
- * `simulate`, and `what` its value. *ret is the caller's. */
-_must_check_ enum cli_exit tool_foresee(struct cli *cli, const char *fault, const char *what,
-					json_t **ret);
+ * `simulate`, and `what` its value. */
+json_t *tool_foresee(struct cli *cli, const char *fault, const char *what);
 
 /* A file name that begins with '-' must not become an option. */
-#define TOOL_FILE_SIZE (PATH_MAX + 3)
-_must_check_ enum cli_exit tool_file(struct cli *cli, const char *name, char ret[TOOL_FILE_SIZE]);
+char *tool_file(struct cli *cli, const char *name);
 
 #endif

@@ -26,14 +26,13 @@
 /* ---- where volumes are kept, for the first one: the configuration says so from then on ---- */
 
 /* Has the cluster keep volumes in a volume group, "vg0" or, with a thin pool, "vg0/pool". */
-static enum cli_exit storage_set(struct cli *cli, const char *place)
+static void storage_set(struct cli *cli, const char *place)
 {
-	_cleanup_json_ json_t *answer = NULL;
-	enum cli_exit code = config_ask_changed(cli, "storage", "storage", place, &answer);
+	const char *text =
+		field_string(config_ask_changed(cli, "storage", "storage", place), "text");
 
-	if (code != CLI_OK || !*field_string(answer, "text"))
-		return code;
-	return config_apply_text(cli, field_string(answer, "text"));
+	if (*text)
+		config_apply_text(cli, text);
 }
 
 /* ---- following a job ---- */
@@ -52,23 +51,22 @@ static void say(const struct run *run, const char *text)
 	fflush(run->cli->out);
 }
 
+/* Returns only if the job has not failed. */
 static enum cli_exit finish(const struct run *run, const json_t *job, bool waited)
 {
 	const char *message = field_string(job, "message");
 	bool failed = field_is(job, "state", "failed"), done = field_is(job, "state", "succeeded");
 
 	if (run->cli->json)
-		return cli_print_json(run->cli,
-				      json_pack("{s:s, s:s, s:I, s:b, s:b, s:s*}", "command",
-						run->cli->command, "volume", run->name, "job",
-						run->job, "done", done, "failed", failed, "reason",
-						failed ? message : NULL)) != CLI_OK ||
-				       failed
-			       ? CLI_FAILED
-			       : CLI_OK;
+		cli_print_json(run->cli, json_pack("{s:s, s:s, s:I, s:b, s:b, s:s*}", "command",
+						   run->cli->command, "volume", run->name, "job",
+						   run->job, "done", done, "failed", failed,
+						   "reason", failed ? message : NULL));
+	else if (failed)
+		cli_fail(run->cli, CLI_FAILED, "Failed", "%s failed: %s", run->cli->command,
+			 *message ? message : "for the reason: holdfast events");
 	if (failed)
-		return cli_fail(run->cli, CLI_FAILED, "Failed", "%s failed: %s", run->cli->command,
-				*message ? message : "for the reason: holdfast events");
+		cli_end(run->cli, CLI_FAILED);
 	say(run, waited ? "done" : "accepted by the cluster");
 	return CLI_OK;
 }
@@ -76,13 +74,12 @@ static enum cli_exit finish(const struct run *run, const json_t *job, bool waite
 /* Who waits is told what is wrong with the volume, and what to do; `said` is the last of it. */
 static void say_why(const struct run *run, char said[static WHY_SIZE])
 {
-	_cleanup_json_ json_t *reply = NULL;
-	const char *why;
+	struct cli trying = cli_trying(run->cli);
+	_cleanup_json_ json_t *reply = call_agent(
+		&trying, "VolumeList", json_pack("{s:s}", "volume", run->name), CALL_TIMEOUT_US);
+	const char *why =
+		field_string(json_array_get(json_object_get(reply, "volumes"), 0), "message");
 
-	if (call_agent(run->cli, "VolumeList", json_pack("{s:s}", "volume", run->name),
-		       CALL_TIMEOUT_US, &reply) != CLI_OK)
-		return;
-	why = field_string(json_array_get(json_object_get(reply, "volumes"), 0), "message");
 	if (!*why || strncmp(why, said, WHY_SIZE - 1) == 0)
 		return;
 	(void)snprintf(said, WHY_SIZE, "%s", why);
@@ -98,17 +95,14 @@ static enum cli_exit follow(const struct run *run)
 	int looks = 0;
 
 	for (;;) {
-		_cleanup_json_ json_t *reply = NULL;
-		enum cli_exit code = call_agent(
+		_cleanup_json_ json_t *reply = call_agent(
 			run->cli, "JobGet",
 			json_pack("{s:I, s:I}", "job", run->job, "wait_us", (json_int_t)LOOK_US),
-			LOOK_US + CALL_TIMEOUT_US, &reply);
+			LOOK_US + CALL_TIMEOUT_US);
 		const json_t *job = json_object_get(reply, "job");
 		json_int_t percent = field_integer(job, "percent");
 		char text[32];
 
-		if (code != CLI_OK)
-			return code;
 		if (!field_is(job, "state", "running"))
 			return finish(run, job, true);
 		if (percent > said) {
@@ -120,10 +114,10 @@ static enum cli_exit follow(const struct run *run)
 		if (++looks % LOOKS == 0)
 			say_why(run, why);
 		if (!ha_time_before(clock_boot(), run->deadline))
-			return cli_fail(run->cli, CLI_TIMEOUT, "Timeout",
-					"volume %s: not finished in time. It continues. Check: "
-					"holdfast volume list",
-					run->name);
+			cli_fail(run->cli, CLI_TIMEOUT, "Timeout",
+				 "volume %s: not finished in time. It continues. Check: "
+				 "holdfast volume list",
+				 run->name);
 	}
 }
 
@@ -131,22 +125,14 @@ static enum cli_exit follow(const struct run *run)
 static enum cli_exit give(struct cli *cli, const struct cli_args *args, const char *method,
 			  json_t *parameters, bool wait)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	struct run run = {.cli = cli, .name = args->arg[0]};
-	uint64_t timeout_us = cli_has(args, "wait") ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US;
-	enum cli_exit code = cli_time(cli, args, "timeout", &timeout_us);
+	uint64_t us = cli_time(cli, args, "timeout",
+			       cli_has(args, "wait") ? WAIT_TIMEOUT_US : ACCEPT_TIMEOUT_US);
+	struct run run = {
+		.cli = cli, .name = args->arg[0], .deadline = ha_time_add(clock_boot(), us)};
 
-	run.deadline = ha_time_add(clock_boot(), timeout_us);
-	if (code != CLI_OK) {
-		json_decref(parameters);
-		return code;
-	}
 	call_member(cli, cli->err);
-	code = call_agent(cli, method, parameters,
-			  timeout_us < ACCEPT_TIMEOUT_US ? timeout_us : ACCEPT_TIMEOUT_US, &reply);
-	if (code != CLI_OK)
-		return code;
-	run.job = field_integer(reply, "job");
+	us = us < ACCEPT_TIMEOUT_US ? us : ACCEPT_TIMEOUT_US;
+	run.job = field_integer(call_agent(cli, method, parameters, us), "job");
 	return wait || cli_has(args, "wait") ? follow(&run) : finish(&run, NULL, false);
 }
 
@@ -158,14 +144,13 @@ static enum cli_exit order(struct cli *cli, const struct cli_args *args, const c
 
 /* ---- the commands ---- */
 
-static enum cli_exit read_size(struct cli *cli, const char *text, json_int_t *ret)
+static json_int_t read_size(struct cli *cli, const char *text)
 {
 	uint64_t bytes;
 
 	if (parse_size(text, &bytes) < 0 || bytes == 0)
-		return cli_usage(cli, "'%s' is not a size; give a unit, as in 100G or 1.5T", text);
-	*ret = (json_int_t)bytes;
-	return CLI_OK;
+		cli_usage(cli, "'%s' is not a size; give a unit, as in 100G or 1.5T", text);
+	return (json_int_t)bytes;
 }
 
 /* "n1,n2" */
@@ -183,99 +168,63 @@ static json_t *split(const char *names)
 enum cli_exit cli_volume_create(struct cli *cli, const struct cli_args *args)
 {
 	const char *nodes = cli_value(args, "nodes"), *storage = cli_value(args, "volume-group");
-	json_int_t bytes = 0;
-	enum cli_exit code = read_size(cli, args->arg[1], &bytes);
-	json_t *p;
+	json_int_t bytes = read_size(cli, args->arg[1]);
 
-	if (code == CLI_OK && storage)
-		code = storage_set(cli, storage);
-	if (code != CLI_OK)
-		return code;
-	p = json_pack("{s:s, s:I, s:b}", "name", args->arg[0], "bytes", bytes, "thin",
-		      cli_has(args, "thin"));
-	if (nodes)
-		(void)json_object_set_new(p, "servers", split(nodes));
-	return order(cli, args, "VolumeCreate", p);
+	if (storage)
+		storage_set(cli, storage);
+	return order(cli, args, "VolumeCreate",
+		     json_pack("{s:s, s:I, s:b, s:o*}", "name", args->arg[0], "bytes", bytes,
+			       "thin", cli_has(args, "thin"), "servers",
+			       nodes ? split(nodes) : NULL));
 }
 
 enum cli_exit cli_volume_resize(struct cli *cli, const struct cli_args *args)
 {
-	json_int_t bytes = 0;
-	enum cli_exit code = read_size(cli, args->arg[1], &bytes);
+	json_int_t bytes = read_size(cli, args->arg[1]);
 
-	return code == CLI_OK
-		       ? order(cli, args, "VolumeModify",
-			       json_pack("{s:s, s:I}", "volume", args->arg[0], "bytes", bytes))
-		       : code;
+	return order(cli, args, "VolumeModify",
+		     json_pack("{s:s, s:I}", "volume", args->arg[0], "bytes", bytes));
 }
 
 enum cli_exit cli_volume_move(struct cli *cli, const struct cli_args *args)
 {
-	enum cli_exit code = CLI_OK;
-	char question[240];
+	const char *volume = args->arg[0], *from = args->arg[1], *to = args->arg[2];
 
-	(void)snprintf(question, sizeof question,
-		       "Move the copy of volume %.40s from %.40s to %.40s (until the new one is "
-		       "complete, the volume has only one complete copy)",
-		       args->arg[0], args->arg[1], args->arg[2]);
-	if (!cli_has(args, "yes"))
-		code = confirm_ask(cli, "--yes", question);
-	return code == CLI_OK ? order(cli, args, "VolumeMove",
-				      json_pack("{s:s, s:s, s:s}", "volume", args->arg[0], "from",
-						args->arg[1], "to", args->arg[2]))
-			      : code;
+	confirm(cli, args,
+		"Move the copy of volume %.40s from %.40s to %.40s (until the new one is "
+		"complete, the volume has only one complete copy)",
+		volume, from, to);
+	return order(cli, args, "VolumeMove",
+		     json_pack("{s:s, s:s, s:s}", "volume", volume, "from", from, "to", to));
 }
 
 /* ---- snapshots ---- */
 
-static enum cli_exit ask_snapshots(struct cli *cli, const char *volume, json_t **ret)
+static json_t *ask_snapshots(struct cli *cli, const char *volume)
 {
 	call_member(cli, cli->err);
 	return call_agent(cli, "VolumeSnapshots", json_pack("{s:s*}", "volume", volume),
-			  SNAPSHOTS_TIMEOUT_US, ret);
-}
-
-static size_t width_of(const json_t *list, const char *key, size_t least)
-{
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		size_t n = text_width(field_string(json_array_get(list, i), key));
-
-		least = n > least ? n : least;
-	}
-	return least;
+			  SNAPSHOTS_TIMEOUT_US);
 }
 
 enum cli_exit cli_volume_snapshots(struct cli *cli, const struct cli_args *args)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code = ask_snapshots(cli, args->arg[0], &reply);
+	json_t *reply = ask_snapshots(cli, args->arg[0]);
 	const json_t *snapshot, *list = field_array(reply, "snapshots");
-	size_t volumes = width_of(list, "volume", strlen("VOLUME"));
-	size_t names = width_of(list, "name", strlen("SNAPSHOT"));
+	int volumes = text_widest(list, "volume", "VOLUME"),
+	    names = text_widest(list, "name", "SNAPSHOT");
 
-	if (code != CLI_OK)
-		return code;
 	if (cli->json)
-		return cli_print_json(cli, json_incref(reply));
-	text_put_column(cli->out, "VOLUME", TEXT_ALL, volumes + 2);
-	text_put_column(cli->out, "SNAPSHOT", TEXT_ALL, names + 2);
-	fputs("CREATED              SIZE      NODES\n", cli->out);
+		return cli_print_json(cli, reply);
+	text_print(cli->out, "%-*s  %-*s  CREATED              SIZE      NODES\n", volumes,
+		   "VOLUME", names, "SNAPSHOT");
 	field_each (snapshot, reply, "snapshots") {
-		_cleanup_free_ char *size = NULL;
-		size_t n = 0;
-		FILE *out = open_memstream(&size, &n);
+		json_int_t bytes = field_integer(snapshot, "bytes");
 
-		if (!out)
-			return cli_fail(cli, CLI_FAILED, "Error", "no memory");
-		if (field_integer(snapshot, "bytes") > 0)
-			text_put_bytes(out, field_integer(snapshot, "bytes"));
-		else
-			fputc('-', out);
-		fclose(out);
-		text_put_column(cli->out, field_string(snapshot, "volume"), TEXT_ALL, volumes + 2);
-		text_put_column(cli->out, field_string(snapshot, "name"), TEXT_ALL, names + 2);
-		text_put_clock(cli->out, field_integer(snapshot, "created_wall_us"), false);
-		text_print(cli->out, "  %-8s  ", size);
+		text_print(cli->out, "%-*s  %-*s  %s  %-8s  ", volumes,
+			   field_string(snapshot, "volume"), names, field_string(snapshot, "name"),
+			   text_clock(field_integer(snapshot, "created_wall_us")),
+			   bytes > 0 ? text_bytes(bytes) : "-");
 		text_put_names(cli->out, field_array(snapshot, "servers"), ",");
 		fputc('\n', cli->out);
 	}
@@ -287,60 +236,44 @@ enum cli_exit cli_volume_snapshots(struct cli *cli, const struct cli_args *args)
 	return CLI_OK;
 }
 
-static enum cli_exit find_snapshot(struct cli *cli, const struct cli_args *args, json_t **ret_reply,
-				   const json_t **ret)
+static const json_t *find_snapshot(struct cli *cli, const char *volume, const char *name)
 {
-	enum cli_exit code = ask_snapshots(cli, args->arg[0], ret_reply);
-	const json_t *other;
+	const json_t *reply = ask_snapshots(cli, volume), *other;
+	const json_t *snapshot = field_find(reply, "snapshots", name);
 
-	if (code != CLI_OK)
-		return code;
-	*ret = field_find(*ret_reply, "snapshots", args->arg[1]);
-	field_each (other, *ret_reply, "snapshots")
-		if (other != *ret && field_is(other, "name", args->arg[1]))
-			return cli_fail(
-				cli, CLI_FAILED, "AmbiguousSnapshot",
-				"volume %s has two snapshots %s, of different times (or the "
-				"clocks of its nodes differed): holdfast volume snapshots %s. To "
-				"use one, first stop the node that has the other: holdfast server "
-				"stop NODE",
-				args->arg[0], args->arg[1], args->arg[0]);
-	return *ret ? CLI_OK
-		    : cli_fail(cli, CLI_FAILED, "NoSuchSnapshot",
-			       "volume %s has no snapshot %s. To list them: holdfast volume "
-			       "snapshots %s",
-			       args->arg[0], args->arg[1], args->arg[0]);
+	field_each (other, reply, "snapshots")
+		if (other != snapshot && field_is(other, "name", name))
+			cli_fail(cli, CLI_FAILED, "AmbiguousSnapshot",
+				 "volume %s has two snapshots %s, of different times (or the "
+				 "clocks of its nodes differed): holdfast volume snapshots %s. To "
+				 "use one, first stop the node that has the other: holdfast server "
+				 "stop NODE",
+				 volume, name, volume);
+	if (!snapshot)
+		cli_fail(cli, CLI_FAILED, "NoSuchSnapshot",
+			 "volume %s has no snapshot %s. To list them: holdfast volume snapshots %s",
+			 volume, name, volume);
+	return snapshot;
 }
 
 /* On the node that is asked, if it has the snapshot. */
 static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args, const char *path)
 {
-	_cleanup_json_ json_t *snapshots = NULL, *status = NULL, *reply = NULL;
-	const json_t *snapshot = NULL, *server, *places;
-	const char *on = NULL;
+	const json_t *snapshot, *places;
 	struct cli there = *cli;
-	enum cli_exit code;
+	const char *on;
 
 	if (path[0] != '/')
-		return cli_usage(cli, "--mount: '%s' is no full path", path);
-	code = find_snapshot(cli, args, &snapshots, &snapshot);
-	if (code == CLI_OK)
-		code = call_status(cli, &status);
-	if (code != CLI_OK)
-		return code;
+		cli_usage(cli, "--mount: '%s' is no full path", path);
+	snapshot = find_snapshot(cli, args->arg[0], args->arg[1]);
 	places = field_array(snapshot, "servers");
-	field_each (server, status, "servers")
-		for (size_t i = 0; field_bool(server, "self") && i < json_array_size(places); i++)
-			if (field_is(server, "name", json_string_value(json_array_get(places, i))))
-				on = field_string(server, "name");
-	if (!on)
+	on = field_string(call_status(cli), "self");
+	if (!names_have(places, on))
 		there.host = on = json_string_value(json_array_get(places, 0));
-	code = call_agent(&there, "VolumeStep",
-			  json_pack("{s:I, s:s, s:s, s:s}", "volume", field_integer(snapshot, "id"),
-				    "step", "mount", "name", args->arg[1], "path", path),
-			  ACCEPT_TIMEOUT_US, &reply);
-	if (code != CLI_OK)
-		return code;
+	(void)call_agent(&there, "VolumeStep",
+			 json_pack("{s:I, s:s, s:s, s:s}", "volume", field_integer(snapshot, "id"),
+				   "step", "mount", "name", args->arg[1], "path", path),
+			 ACCEPT_TIMEOUT_US);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s, s:s, s:s, s:s}", "volume", args->arg[0],
 						     "snapshot", args->arg[1], "server", on, "path",
@@ -365,11 +298,9 @@ enum old_way {
 };
 
 /* The snapshots called by a time before `oldest`. A removal goes on after its answer. */
-static size_t find_old(struct cli *cli, const char *volume, const char *oldest, enum old_way way,
-		       enum cli_exit *ret)
+static size_t find_old(struct cli *cli, const char *volume, const char *oldest, enum old_way way)
 {
-	_cleanup_json_ json_t *list = NULL;
-	enum cli_exit code = ask_snapshots(cli, volume, &list);
+	_cleanup_json_ json_t *list = ask_snapshots(cli, volume);
 	const char *newest = "";
 	const json_t *old;
 	size_t n = 0;
@@ -381,20 +312,18 @@ static size_t find_old(struct cli *cli, const char *volume, const char *oldest, 
 			newest = name;
 	}
 	field_each (old, list, "snapshots") {
-		_cleanup_json_ json_t *reply = NULL;
 		const char *name = field_string(old, "name");
 
-		if (code != CLI_OK || !is_by_time(name) || strcmp(name, oldest) >= 0 ||
+		if (cli->failure || !is_by_time(name) || strcmp(name, oldest) >= 0 ||
 		    (way != OLD_REMOVE && strcmp(name, newest) == 0))
 			continue;
 		n++;
 		if (way != OLD_COUNT)
-			code = call_agent(cli, "VolumeSnapshot",
-					  json_pack("{s:s, s:s, s:b}", "volume", volume, "name",
-						    name, "delete", true),
-					  ACCEPT_TIMEOUT_US, &reply);
+			(void)call_agent(cli, "VolumeSnapshot",
+					 json_pack("{s:s, s:s, s:b}", "volume", volume, "name",
+						   name, "delete", true),
+					 ACCEPT_TIMEOUT_US);
 	}
-	*ret = code;
 	return n;
 }
 
@@ -407,41 +336,37 @@ static enum cli_exit renew_snapshots(struct cli *cli, const struct cli_args *arg
 {
 	time_t since = (time_t)((clock_wall_us() - keep_us) / USEC_PER_SEC);
 	ha_time until = ha_time_add(clock_boot(), ACCEPT_TIMEOUT_US);
+	struct cli trying = cli_trying(cli); /* the new one is made even if old ones stay */
 	char oldest[TIME_NAME_SIZE];
-	enum cli_exit code;
 	struct tm tm;
 	size_t n;
 
 	(void)strftime(oldest, sizeof oldest, "%Y%m%d-%H%M%S", gmtime_r(&since, &tm));
-	n = find_old(cli, args->arg[0], oldest, OLD_REMOVE_ALL_BUT_NEWEST, &code);
-	while (code == CLI_OK && n && !ha_time_reached(until, clock_boot())) {
+	n = find_old(&trying, args->arg[0], oldest, OLD_REMOVE_ALL_BUT_NEWEST);
+	while (!trying.failure && n && !ha_time_reached(until, clock_boot())) {
 		(void)usleep(200000);
-		n = find_old(cli, args->arg[0], oldest, OLD_COUNT, &code);
+		n = find_old(&trying, args->arg[0], oldest, OLD_COUNT);
 	}
-	code = give(cli, args, "VolumeSnapshot",
-		    json_pack("{s:s, s:b}", "volume", args->arg[0], "delete", false), true);
-	if (code == CLI_OK)
-		(void)find_old(cli, args->arg[0], oldest, OLD_REMOVE, &code);
-	return code;
+	give(cli, args, "VolumeSnapshot",
+	     json_pack("{s:s, s:b}", "volume", args->arg[0], "delete", false), true);
+	(void)find_old(cli, args->arg[0], oldest, OLD_REMOVE);
+	return CLI_OK;
 }
 
 enum cli_exit cli_volume_snapshot(struct cli *cli, const struct cli_args *args)
 {
 	const char *path = cli_value(args, "mount");
 	bool remove = cli_has(args, "delete");
-	uint64_t keep_us = 0;
-	enum cli_exit code = cli_time(cli, args, "keep-for", &keep_us);
+	uint64_t keep_us = cli_time(cli, args, "keep-for", 0);
 
-	if (code != CLI_OK)
-		return code;
 	if (keep_us && (remove || path || args->arg[1]))
-		return cli_usage(cli, "--keep-for is for snapshots without a name");
+		cli_usage(cli, "--keep-for is for snapshots without a name");
 	if (keep_us)
 		return renew_snapshots(cli, args, keep_us);
 	if ((remove || path) && !args->arg[1])
-		return cli_usage(cli, "%s: which snapshot?", remove ? "--delete" : "--mount");
+		cli_usage(cli, "%s: which snapshot?", remove ? "--delete" : "--mount");
 	if (remove && path)
-		return cli_usage(cli, "--delete does not go with --mount");
+		cli_usage(cli, "--delete does not go with --mount");
 	return path ? mount_snapshot(cli, args, path)
 		    : order(cli, args, "VolumeSnapshot",
 			    json_pack("{s:s, s:s*, s:b}", "volume", args->arg[0], "name",
@@ -451,59 +376,29 @@ enum cli_exit cli_volume_snapshot(struct cli *cli, const struct cli_args *args)
 enum cli_exit cli_volume_delete(struct cli *cli, const struct cli_args *args)
 {
 	bool purge = cli_has(args, "purge");
-	enum cli_exit code = CLI_OK;
-	char question[160];
 
-	(void)snprintf(question, sizeof question,
-		       purge ? "Stop volume %.40s and remove its data for good"
-			     : "Stop volume %.40s and delete it (it can be restored for 8 hours)",
-		       args->arg[0]);
-	if (!cli_has(args, "yes"))
-		code = confirm_ask(cli, "--yes", question);
-	return code == CLI_OK
-		       ? order(cli, args, "VolumeDelete",
-			       json_pack("{s:s, s:b}", "volume", args->arg[0], "purge", purge))
-		       : code;
-}
-
-/* What would be lost is said first. */
-static enum cli_exit confirm_back(struct cli *cli, const struct cli_args *args)
-{
-	_cleanup_json_ json_t *reply = NULL;
-	_cleanup_free_ char *since = NULL;
-	const json_t *snapshot = NULL;
-	enum cli_exit code = find_snapshot(cli, args, &reply, &snapshot);
-	char question[240];
-	size_t n = 0;
-	FILE *out = open_memstream(&since, &n);
-
-	if (!out)
-		return cli_fail(cli, CLI_FAILED, "Error", "no memory");
-	text_put_clock(out, field_integer(snapshot, "created_wall_us"), false);
-	fclose(out);
-	if (code != CLI_OK || cli_has(args, "yes"))
-		return code;
-	(void)snprintf(
-		question, sizeof question,
-		"Give volume %.40s the data of %s back, and keep what was written since then only "
-		"as another snapshot",
-		args->arg[0], since);
-	return confirm_ask(cli, "--yes", question);
+	confirm(cli, args, "Stop volume %.40s and %s", args->arg[0],
+		purge ? "remove its data for good" : "delete it (it can be restored for 8 hours)");
+	return order(cli, args, "VolumeDelete",
+		     json_pack("{s:s, s:b}", "volume", args->arg[0], "purge", purge));
 }
 
 enum cli_exit cli_volume_restore(struct cli *cli, const struct cli_args *args)
 {
-	enum cli_exit code = args->arg[1] ? confirm_back(cli, args) : CLI_OK;
+	const char *volume = args->arg[0], *name = args->arg[1];
+	const json_t *snapshot = name ? find_snapshot(cli, volume, name) : NULL;
 
-	if (code == CLI_OK)
-		code = give(
-			cli, args, "VolumeRestore",
-			json_pack("{s:s, s:s*}", "volume", args->arg[0], "snapshot", args->arg[1]),
-			args->arg[1] != NULL);
-	if (code == CLI_OK && args->arg[1] && !cli->json)
+	if (snapshot) /* what would be lost is said first */
+		confirm(cli, args,
+			"Give volume %.40s the data of %s back, and keep what was written since "
+			"then only as another snapshot",
+			volume, text_clock(field_integer(snapshot, "created_wall_us")));
+	give(cli, args, "VolumeRestore",
+	     json_pack("{s:s, s:s*}", "volume", volume, "snapshot", name), name != NULL);
+	if (snapshot && !cli->json)
 		fputs("The data are written when its group starts, before anything uses them.\n",
 		      cli->out);
-	return code;
+	return CLI_OK;
 }
 
 enum cli_exit cli_volume_heal(struct cli *cli, const struct cli_args *args)
@@ -511,7 +406,7 @@ enum cli_exit cli_volume_heal(struct cli *cli, const struct cli_args *args)
 	const char *keep = cli_value(args, "keep");
 
 	if (!keep)
-		return cli_usage(cli, "--keep: the node or site whose data are kept is missing");
+		cli_usage(cli, "--keep: the node or site whose data are kept is missing");
 	return order(cli, args, "VolumeHeal",
 		     json_pack("{s:s, s:s, s:b}", "volume", args->arg[0], "keep", keep,
 			       "accept_data_loss", cli_has(args, "accept-data-loss")));
@@ -527,22 +422,13 @@ enum cli_exit cli_volume_promote(struct cli *cli, const struct cli_args *args)
 
 /* ---- with another site ---- */
 
-/* Of a pair that is there; CLI_USAGE: there is none. */
-static enum cli_exit change_pair(struct cli *cli, const struct cli_args *args)
+static bool is_paired(struct cli *cli, const char *name)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code =
-		call_agent(cli, "VolumeList", json_pack("{s:s}", "volume", args->arg[0]),
-			   CALL_TIMEOUT_US, &reply);
+	const json_t *reply =
+		call_agent(cli, "VolumeList", json_pack("{s:s}", "volume", name), CALL_TIMEOUT_US);
 	const json_t *volume = json_array_get(json_object_get(reply, "volumes"), 0);
 
-	if (code != CLI_OK)
-		return code;
-	if (!*field_string(json_object_get(volume, "pair"), "site"))
-		return CLI_USAGE;
-	return order(cli, args, "PairModify",
-		     json_pack("{s:s, s:s*, s:s*}", "volume", args->arg[0], "mode",
-			       cli_value(args, "mode"), "when_cut", cli_value(args, "when-cut")));
+	return *field_string(json_object_get(volume, "pair"), "site");
 }
 
 static enum cli_exit make_key(struct cli *cli, const struct cli_args *args)
@@ -558,35 +444,36 @@ static enum cli_exit make_key(struct cli *cli, const struct cli_args *args)
 static enum cli_exit use_key(struct cli *cli, const struct cli_args *args, bool overwrite)
 {
 	char key[KEY_SIZE];
-	enum cli_exit code = key_read(cli, args, key);
+	json_t *parameters;
 
-	if (code == CLI_OK)
-		code = order(cli, args, "PairComplete",
-			     json_pack("{s:s, s:s, s:b}", "volume", args->arg[0], "key", key,
-				       "overwrite", overwrite));
+	key_read(cli, args, key);
+	parameters = json_pack("{s:s, s:s, s:b}", "volume", args->arg[0], "key", key, "overwrite",
+			       overwrite);
 	explicit_bzero(key, sizeof key);
-	return code;
+	return order(cli, args, "PairComplete", parameters);
 }
 
 enum cli_exit cli_volume_pair(struct cli *cli, const struct cli_args *args)
 {
+	const char *mode = cli_value(args, "mode"), *when_cut = cli_value(args, "when-cut");
 	bool overwrite = cli_has(args, "overwrite");
-	bool changes = cli_has(args, "mode") || cli_has(args, "when-cut");
-	enum cli_exit code;
 
 	if (args->arg[1])
-		return key_refuse(cli, "--key");
-	if (cli_has(args, "key") && changes)
-		return cli_usage(cli, "--mode and --when-cut do not go with --key");
+		key_refuse(cli, "--key");
+	if (cli_has(args, "key") && (mode || when_cut))
+		cli_usage(cli, "--mode and --when-cut do not go with --key");
 	if (cli_has(args, "key"))
 		return use_key(cli, args, overwrite);
 	call_member(cli, cli->err);
 	if (overwrite)
-		return cli_usage(cli, "--overwrite goes with --key");
-	code = changes ? change_pair(cli, args) : CLI_USAGE;
-	if (code == CLI_USAGE && cli_has(args, "when-cut"))
-		return cli_usage(cli, "--when-cut is for a volume that is paired");
-	return code == CLI_USAGE ? make_key(cli, args) : code;
+		cli_usage(cli, "--overwrite goes with --key");
+	if ((mode || when_cut) && is_paired(cli, args->arg[0]))
+		return order(cli, args, "PairModify",
+			     json_pack("{s:s, s:s*, s:s*}", "volume", args->arg[0], "mode", mode,
+				       "when_cut", when_cut));
+	if (when_cut)
+		cli_usage(cli, "--when-cut is for a volume that is paired");
+	return make_key(cli, args);
 }
 
 static enum cli_exit pause_copying(struct cli *cli, const struct cli_args *args, bool pause)
@@ -614,14 +501,6 @@ enum cli_exit cli_volume_switch(struct cli *cli, const struct cli_args *args)
 
 enum cli_exit cli_volume_unpair(struct cli *cli, const struct cli_args *args)
 {
-	enum cli_exit code = CLI_OK;
-	char question[120];
-
-	(void)snprintf(question, sizeof question, "End the copying of volume %.40s to another site",
-		       args->arg[0]);
-	if (!cli_has(args, "yes"))
-		code = confirm_ask(cli, "--yes", question);
-	return code == CLI_OK
-		       ? order(cli, args, "PairRemove", json_pack("{s:s}", "volume", args->arg[0]))
-		       : code;
+	confirm(cli, args, "End the copying of volume %.40s to another site", args->arg[0]);
+	return order(cli, args, "PairRemove", json_pack("{s:s}", "volume", args->arg[0]));
 }

@@ -10,21 +10,26 @@
 #include <syslog.h>
 
 /* The node that a command is for: that of -h, else this one. */
-static const char *node_of(struct compat *c, json_t **status)
+static const char *node_of(struct compat *c)
 {
-	return call_status(&c->cli, status) == CLI_OK ? field_string(*status, "self") : NULL;
+	struct cli trying = cli_trying(&c->cli);
+
+	c->status = call_status(&trying);
+	if (!c->status)
+		cli_end(&c->cli, CLI_FAILED);
+	return field_string(c->status, "self");
 }
 
 /* ---- clpgrp ---- */
 
 /* Without a name: all that can be started here, or run here. */
-static int each_group(struct compat *c, const json_t *status, const char *self, const char *verb)
+static int each_group(struct compat *c, const char *self, const char *verb)
 {
 	bool start = strcmp(verb, "start") == 0;
 	const json_t *group;
 	int code = CLI_OK, one;
 
-	field_each (group, status, "groups") {
+	field_each (group, c->status, "groups") {
 		const char *name = field_string(group, "name");
 		const char *current = field_string(group, "current");
 
@@ -38,68 +43,63 @@ static int each_group(struct compat *c, const json_t *status, const char *self, 
 	return code;
 }
 
-static int change_group(struct compat *c, const json_t *status, const char *self, const char *name)
+static int change_group(struct compat *c, const char *self, const char *name)
 {
 	if (has(c, 's'))
 		return name ? compat_run(c, "group", "start", name, self, "--wait")
-			    : each_group(c, status, self, "start");
+			    : each_group(c, self, "start");
 	if (has(c, 't'))
 		return name ? compat_run(c, "group", "stop", name, "--wait")
-			    : each_group(c, status, self, "stop");
+			    : each_group(c, self, "stop");
 	return name ? compat_run(c, "group", "move", name, "--wait", c->given.value['a'])
-		    : each_group(c, status, self, "move");
+		    : each_group(c, self, "move");
 }
 
 /* The node on which it runs, as scripts compare it with their host name; nothing: on none. */
-static int print_current(struct compat *c, const json_t *status, const char *kind)
+static int print_current(struct compat *c, const char *kind)
 {
 	const char *name = c->given.name;
-	const json_t *row = field_find(status, kind, name);
+	const json_t *row = field_find(c->status, kind, name);
 
 	if (!row)
-		return (int)cli_fail(&c->cli, CLI_FAILED, "NoSuchObject", "there is no %.*s '%s'",
-				     (int)strlen(kind) - 1, kind, name);
+		cli_fail(&c->cli, CLI_FAILED, "NoSuchObject", "there is no %.*s '%s'",
+			 (int)strlen(kind) - 1, kind, name);
 	text_print(stdout, "%s\n", field_string(row, "current"));
 	return CLI_OK;
 }
 
 static int run_group(struct compat *c)
 {
-	_cleanup_json_ json_t *status = NULL;
 	const char *self;
 
 	if (has(c, 's') + has(c, 't') + (has(c, 'm') || has(c, 'l')) + has(c, 'n') != 1 ||
 	    (has(c, 'n') && !c->given.name))
-		return compat_usage(c);
-	self = node_of(c, &status);
-	if (!self)
-		return CLI_FAILED;
-	return has(c, 'n') ? print_current(c, status, "groups")
-			   : compat_done(change_group(c, status, self, c->given.name));
+		compat_usage(c);
+	self = node_of(c);
+	return has(c, 'n') ? print_current(c, "groups")
+			   : compat_done(change_group(c, self, c->given.name));
 }
 
 /* ---- clprsc ---- */
 
 static int run_resource(struct compat *c)
 {
-	_cleanup_json_ json_t *status = NULL;
 	const char *name = c->given.name, *self;
 
 	if (!name || has(c, 's') + has(c, 't') + has(c, 'n') + has(c, 'v') != 1)
-		return compat_usage(c);
-	self = node_of(c, &status);
-	if (!self)
-		return CLI_FAILED;
+		compat_usage(c);
+	self = node_of(c);
 	if (has(c, 'n'))
-		return print_current(c, status, "resources");
+		return print_current(c, "resources");
 	if (has(c, 't'))
 		return compat_done(compat_run(c, "resource", "stop", name, "--wait"));
 	if (has(c, 's'))
 		return compat_done(
 			compat_run(c, "resource", "start", name, "--wait", "--server", self));
-	if (!field_find(status, "resources", name))
-		return print_current(c, status, "resources");
-	text_print(stdout, "%s\n", field_string(field_find(status, "resources", name), "status"));
+	if (!field_find(c->status, "resources", name))
+		return print_current(c, "resources");
+	text_print(stdout, "%s\n",
+		   field_string(field_find(c->status, "resources", name), "status"));
 	return CLI_OK;
 }
 
@@ -116,21 +116,18 @@ static int stop_service(struct compat *c, const char *self, const char *wait)
 
 static int change_service(struct compat *c, const char *title)
 {
-	_cleanup_json_ json_t *status = NULL;
-	const char *self = node_of(c, &status);
+	const char *self = node_of(c);
 	const char *wait = has(c, 'w') || has(c, 'r') ? "--wait" : NULL;
 	const json_t *server;
 	int code;
 
-	if (!self)
-		return CLI_FAILED;
 	if (strcmp(title, "Stop") == 0)
 		code = stop_service(c, self, wait);
 	else if (has(c, 'a'))
 		code = compat_run(c, "cluster", "start", wait);
 	else
 		code = compat_run(c, "server", "start", self, wait);
-	field_each (server, code == CLI_OK ? status : NULL, "servers")
+	field_each (server, code == CLI_OK ? c->status : NULL, "servers")
 		if (has(c, 'a') || field_is(server, "name", self))
 			text_print(stdout, "%s %s : Command succeeded.\n", title,
 				   field_string(server, "name"));
@@ -143,7 +140,7 @@ static int run_cluster(struct compat *c)
 	int code;
 
 	if (has(c, 's') + has(c, 't') + has(c, 'r') + has(c, 'S') + has(c, 'R') != 1)
-		return compat_usage(c);
+		compat_usage(c);
 	if (has(c, 'S') || has(c, 'R'))
 		return compat_done(compat_run(c, "cluster", has(c, 'S') ? "suspend" : "resume"));
 	if (side) /* services that there are not */
@@ -156,12 +153,8 @@ static int run_cluster(struct compat *c)
 
 static int run_down(struct compat *c)
 {
-	_cleanup_json_ json_t *status = NULL;
-	const char *self = node_of(c, &status);
-
-	return self ? compat_done(compat_run(c, "server", has(c, 'r') ? "reboot" : "shutdown", self,
-					     "--yes"))
-		    : CLI_FAILED;
+	return compat_done(
+		compat_run(c, "server", has(c, 'r') ? "reboot" : "shutdown", node_of(c), "--yes"));
 }
 
 static int run_down_all(struct compat *c)
@@ -201,20 +194,16 @@ static void print_monitor(const json_t *monitor, const char *self)
 
 static int run_monitor(struct compat *c)
 {
-	_cleanup_json_ json_t *status = NULL;
 	const char *only = c->given.value['m'], *self;
 	const json_t *monitor;
 	int code = CLI_OK;
 
 	if (has(c, 's') + has(c, 'r') + has(c, 'v') + has(c, 'c') + has(c, 'e') + has(c, 'n') != 1)
-		return compat_usage(c);
-	self = node_of(c, &status);
-	if (!self)
-		return CLI_FAILED;
-	if (only && !field_find(status, "monitors", only))
-		return (int)cli_fail(&c->cli, CLI_FAILED, "NoSuchMonitor",
-				     "there is no monitor '%s'", only);
-	field_each (monitor, status, "monitors") {
+		compat_usage(c);
+	self = node_of(c);
+	if (only && !field_find(c->status, "monitors", only))
+		cli_fail(&c->cli, CLI_FAILED, "NoSuchMonitor", "there is no monitor '%s'", only);
+	field_each (monitor, c->status, "monitors") {
 		const char *name = field_string(monitor, "name");
 
 		if (code || (only && strcmp(name, only) != 0))
@@ -231,20 +220,16 @@ static int run_monitor(struct compat *c)
 
 static int run_ratio(struct compat *c)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code;
-
 	if (has(c, 'r') + has(c, 'i') + has(c, 's') != 1)
-		return compat_usage(c);
+		compat_usage(c);
 	if (has(c, 'i'))
 		return compat_done(compat_run(c, "toratio", "reset"));
 	if (has(c, 'r'))
 		return compat_done(
 			compat_run(c, "toratio", "set", c->given.value['r'], c->given.value['t']));
-	code = call_agent(&c->cli, "RatioGet", NULL, CALL_TIMEOUT_US, &reply);
-	if (code == CLI_OK)
-		fprintf(stdout, "present toratio : %lld\n", field_integer(reply, "ratio"));
-	return (int)code;
+	fprintf(stdout, "present toratio : %lld\n",
+		field_integer(call_agent(&c->cli, "RatioGet", NULL, CALL_TIMEOUT_US), "ratio"));
+	return CLI_OK;
 }
 
 /* ---- clprexec ---- */
@@ -255,14 +240,13 @@ static int run_elsewhere(struct compat *c)
 	const char *timeout = c->given.value['w'], *log = c->given.value['o'];
 
 	if (!c->cli.host || has(c, 'S') + has(c, 'F') + has(c, 'N') + has(c, 'C') != 1)
-		return compat_usage(c);
+		compat_usage(c);
 	if (group)
 		return compat_done(compat_run(c, "group", "move", group));
 	if (!script)
-		return (int)cli_fail(
-			&c->cli, CLI_FAILED, "NotSupported",
-			"there are no monitors that wait for messages. Use a monitor of "
-			"type script, or: holdfast monitor fail NAME");
+		cli_fail(&c->cli, CLI_FAILED, "NotSupported",
+			 "there are no monitors that wait for messages. Use a monitor of "
+			 "type script, or: holdfast monitor fail NAME");
 	if (timeout && log)
 		return compat_done(
 			compat_run(c, "script", "run", script, "--timeout", timeout, "--log", log));
@@ -283,7 +267,7 @@ static int run_log(struct compat *c)
 							    : LOG_INFO;
 
 	if (!has(c, 'm'))
-		return compat_usage(c);
+		compat_usage(c);
 	syslog(priority, "%s", c->given.value['m']);
 	return CLI_OK;
 }

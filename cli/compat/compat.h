@@ -16,7 +16,8 @@ struct given {
 struct compat {
 	const char *command; /* "clpgrp" */
 	struct given given;
-	struct cli cli; /* for questions */
+	struct cli cli;	      /* for questions */
+	const json_t *status; /* once the node was asked for its name */
 };
 
 struct long_option {
@@ -44,7 +45,7 @@ int compat_run_words(struct compat *c, const char *const *words);
 /* The end of most commands. */
 int compat_done(int code);
 /* A wrong command line. */
-int compat_usage(const struct compat *c);
+_Noreturn void compat_usage(const struct compat *c);
 
 int compat_stat(struct compat *c);
 

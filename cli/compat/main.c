@@ -10,22 +10,17 @@
 
 int compat_run_words(struct compat *c, const char *const *words)
 {
-	char *argv[WORDS_MAX + 1] = {(char *)"holdfast"};
-	FILE *in = fopen("/dev/null", "re"), *out = fopen("/dev/null", "we");
-	int argc = 1, code = CLI_FAILED;
+	const char *argv[WORDS_MAX + 1] = {"holdfast", "--host", c->cli.host};
+	FILE *nothing = fopen("/dev/null", "r+e");
+	int n = c->cli.host ? 3 : 1, code;
 
-	if (c->cli.host) {
-		argv[argc++] = (char *)"--host";
-		argv[argc++] = (char *)c->cli.host;
-	}
-	while (*words && argc < WORDS_MAX)
-		argv[argc++] = (char *)(uintptr_t)*words++;
-	if (in && out)
-		code = (int)cli_run(argc, argv, in, out, stderr);
-	if (in)
-		(void)fclose(in);
-	if (out)
-		(void)fclose(out);
+	if (!nothing)
+		return CLI_FAILED;
+	while (*words && n < WORDS_MAX)
+		argv[n++] = *words++;
+	argv[n] = NULL;
+	code = (int)cli_run_apart((char **)argv, nothing, nothing, stderr);
+	(void)fclose(nothing);
 	return code;
 }
 
@@ -36,14 +31,14 @@ int compat_done(int code)
 	return code;
 }
 
-int compat_usage(const struct compat *c)
+void compat_usage(const struct compat *c)
 {
 	const struct compat_command *command = compat_commands;
 
 	while (strcmp(command->name, c->command) != 0)
 		command++;
 	(void)fprintf(stderr, "Invalid option.\nUsage: %s %s\n", c->command, command->usage);
-	return CLI_FAILED;
+	_exit(CLI_FAILED);
 }
 
 /* Names may stand before and behind options, as "-s failover1 -h server1". */
@@ -89,7 +84,7 @@ int main(int argc, char **argv)
 	}
 	c.cli.command = command->name;
 	if (!read_options(command, argc, argv, &c.given))
-		return compat_usage(&c);
+		compat_usage(&c);
 	c.cli.host = c.given.value['h'];
-	return command->run(&c);
+	cli_end(&c.cli, (enum cli_exit)command->run(&c));
 }

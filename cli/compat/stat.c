@@ -93,12 +93,10 @@ static void keep_local(json_t *status, const char *kind)
 }
 
 /* "clpstat --rsc fip1 | grep IP" is to be one line with an address alone. */
-static enum cli_exit add_addresses(struct compat *c, json_t *status)
+static void add_addresses(struct compat *c, json_t *status)
 {
-	_cleanup_json_ json_t *reply = NULL;
-	enum cli_exit code =
-		call_agent(&c->cli, "GetSettings", json_pack("{s:s}", "kind", "resource"),
-			   CALL_TIMEOUT_US, &reply);
+	const json_t *reply = call_agent(&c->cli, "GetSettings",
+					 json_pack("{s:s}", "kind", "resource"), CALL_TIMEOUT_US);
 	const json_t *object;
 
 	field_each (object, reply, "objects") {
@@ -112,7 +110,6 @@ static enum cli_exit add_addresses(struct compat *c, json_t *status)
 			row, "settings",
 			json_sprintf("IP Address = %.*s;", (int)strcspn(found, "/%\""), found));
 	}
-	return code;
 }
 
 /* ---- views ---- */
@@ -143,32 +140,26 @@ static const struct view {
 
 int compat_stat(struct compat *c)
 {
-	_cleanup_json_ json_t *status = NULL;
 	const struct view *view = views;
 	struct render render = {.out = stdout,
 				.long_names = has(c, 'L'),
 				.detail = has(c, 'D') || has(c, 'r'),
 				.only = c->given.name};
-	FILE *quiet = fopen("/dev/null", "we");
-	enum cli_exit code;
+	json_t *status;
 
 	while (view->letter && !has(c, view->letter))
 		view++;
 	if (c->given.name && !view->parts)
-		return compat_usage(c);
+		compat_usage(c);
 	/* A node that is not in the cluster asks one that is, but with --local. */
-	code = call_status_to_show(&c->cli, has(c, 'l') ? NULL : quiet, &status);
-	if (quiet)
-		(void)fclose(quiet);
-	if (code == CLI_OK && view->parts & RENDER_RESOURCES)
-		code = add_addresses(c, status);
-	if (code != CLI_OK)
-		return code;
+	status = call_status_to_show(&c->cli, has(c, 'l') ? NULL : cli_quietly(&c->cli).err);
+	if (view->parts & RENDER_RESOURCES)
+		add_addresses(c, status);
 	if (has(c, 'l')) {
 		keep_local(status, "groups");
 		keep_local(status, "resources");
 	}
 	render.parts = view->parts;
 	view->render(&render, status);
-	return fflush(stdout) == 0 ? CLI_OK : CLI_FAILED;
+	return CLI_OK;
 }

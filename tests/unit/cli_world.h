@@ -397,18 +397,17 @@ static inline struct result run_with(FILE *in, const char *line)
 {
 	struct result result = {0};
 	char words[512], *argv[32] = {(char *)"holdfast"}, *save = NULL;
-	size_t n_out = 0, n_err = 0;
-	FILE *out = open_memstream(&result.out, &n_out);
-	FILE *err = open_memstream(&result.err, &n_err);
+	FILE *out = cli_capture(), *err = cli_capture();
 	int argc = 1;
 
 	assert_true(out && err && strlen(line) < sizeof(words));
 	strcpy(words, line);
 	for (char *w = strtok_r(words, " ", &save); w; w = strtok_r(NULL, " ", &save))
 		argv[argc++] = w;
-	result.code = cli_run(argc, argv, in, out, err);
-	fclose(out);
-	fclose(err);
+	result.code = cli_run_apart(argv, in, out, err);
+	result.out = cli_captured(out);
+	result.err = cli_captured(err);
+	assert_true(result.out && result.err);
 	return result;
 }
 

@@ -242,7 +242,7 @@ static pid_t start_watch(const char *option, int *ret_fd)
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		close(p[0]);
 		alarm(30);
-		_exit((int)cli_run(option ? 4 : 3, argv, in, out, stderr));
+		cli_run(argv, in, out, stderr);
 	}
 	close(p[1]);
 	*ret_fd = p[0];
