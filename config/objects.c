@@ -7,26 +7,6 @@
 #include <errno.h>
 #include <string.h>
 
-void config_store_number(void *field, uint8_t width, uint64_t v)
-{
-	if (width == 1)
-		*(uint8_t *)field = (uint8_t)v;
-	else if (width == 2)
-		*(uint16_t *)field = (uint16_t)v;
-	else if (width == 4)
-		*(uint32_t *)field = (uint32_t)v;
-	else
-		*(uint64_t *)field = v;
-}
-
-uint64_t config_load_number(const void *field, uint8_t width)
-{
-	return width == 1   ? *(const uint8_t *)field
-	       : width == 2 ? *(const uint16_t *)field
-	       : width == 4 ? *(const uint32_t *)field
-			    : *(const uint64_t *)field;
-}
-
 const char *config_section_to_string(enum config_section section)
 {
 	return config_sections[section].word;
