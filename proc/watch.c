@@ -20,7 +20,6 @@
 /* Who prints more than that in a turn has to wait: a flood slows down whoever makes it. */
 #define FLOOD_BYTES    (2 * READ_BYTES)
 #define FLOOD_PAUSE_NS (20 * 1000 * 1000)
-#define ARGUMENTS      40	    /* of proc_run() */
 #define STUCK_US       USEC_PER_SEC /* from SIGKILL until it is given up */
 
 /* ---- output ---- */
@@ -278,43 +277,4 @@ struct proc_end proc_complete(const struct proc_program *program, struct proc_ou
 	proc_watch_start(&watch, program, output);
 	proc_watch_wait(&watch);
 	return watch.end;
-}
-
-bool proc_find(const char *name, char ret[static PATH_MAX])
-{
-	const char *folders = getenv("PATH");
-
-	while (folders && *folders) {
-		size_t n = strcspn(folders, ":");
-
-		(void)snprintf(ret, PATH_MAX, "%.*s/%s", (int)n, folders, name);
-		if (n > 0 && access(ret, X_OK) == 0)
-			return true;
-		folders += n + (folders[n] == ':');
-	}
-	return false;
-}
-
-int proc_run(const struct proc_program *wanted, struct proc_output *output)
-{
-	char path[PATH_MAX];
-	char *argv[ARGUMENTS + 1] = {wanted->here ? wanted->argv[0] : path};
-	struct proc_program program = *wanted;
-	struct proc_end end;
-	size_t n = 1;
-
-	if (!wanted->here && !proc_find(wanted->argv[0], path))
-		return -ENOENT;
-	for (; wanted->argv[n]; n++) {
-		if (n == ARGUMENTS)
-			return -E2BIG;
-		argv[n] = wanted->argv[n];
-	}
-	program.argv = argv;
-	program.env = environ;
-	program.in_our_group = program.ends_with_us = true;
-	end = proc_complete(&program, output);
-	if (end.cut)
-		return -ETIME;
-	return end.how == PROC_EXITED ? end.code : -EIO;
 }
