@@ -58,7 +58,7 @@ WARN     := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wco
 HARDEN   := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
 OPT      := -O2 -g
 CFLAGS    = -std=gnu17 -fms-extensions $(OPT) $(WARN) $(HARDEN) $(if $(SAN),-fsanitize=$(SAN) -fno-omit-frame-pointer) \
-            $(if $(COV),--coverage)
+            $(if $(COV),--coverage -DHF_COVERAGE)
 $(B)/obj/tests/unit/%.o $(B)/obj/tests/fuzz/%.o: OPT := -O1 -g # half the time; they run no hot loops of their own
 LDFLAGS   = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV),--coverage)
 

@@ -13,6 +13,9 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
+#ifdef HF_COVERAGE
+#include <gcov.h>
+#endif
 
 /* ---- the end ---- */
 
@@ -23,6 +26,9 @@ void cli_end(struct cli *cli, enum cli_exit code)
 		code = code == CLI_OK ? CLI_FAILED : code;
 	}
 	(void)fflush(cli->err);
+#ifdef HF_COVERAGE
+	__gcov_dump();
+#endif
 	_exit((int)code);
 }
 
@@ -133,25 +139,52 @@ void cli_usage(struct cli *cli, const char *format, ...)
 
 /* ---- a command within a command ---- */
 
-#define CAPTURE_MAX (64 << 20)
-
-enum cli_exit cli_apart(struct cli *cli, cli_function *run, const struct cli_args *args)
+/* Waits for the child, and hands it the `blocked` signals, but those of the terminal: it gets them
+ * itself. Returns the last one; 0: none has come. */
+static int wait_for_child(pid_t pid, const sigset_t *blocked, int *ret_status)
 {
-	int status;
-	pid_t pid;
+	siginfo_t info;
+	int last = 0;
+
+	while (waitpid(pid, ret_status, WNOHANG) == 0) {
+		if (sigwaitinfo(blocked, &info) < 0 || info.si_signo == SIGCHLD)
+			continue;
+		last = info.si_signo;
+		if (info.si_code != SI_KERNEL)
+			(void)kill(pid, last);
+	}
+	return last;
+}
+
+enum cli_exit cli_apart(struct cli *cli, cli_function *run, const struct cli_args *args, bool tells)
+{
+	static const int signals[] = {SIGCHLD, SIGINT, SIGTERM, SIGHUP};
+	pid_t parent = getpid(), pid;
+	sigset_t blocked, former;
+	int status = 0, last;
 
 	(void)fflush(NULL);
 	(void)signal(SIGCHLD, SIG_DFL); /* if it is ignored, no exit status is kept */
+	(void)sigemptyset(&blocked);
+	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
+		(void)sigaddset(&blocked, signals[i]);
+	(void)sigprocmask(SIG_BLOCK, &blocked, &former);
 	pid = fork();
 	if (pid == 0) {
-		(void)prctl(PR_SET_PDEATHSIG, SIGTERM);
+		(void)sigprocmask(SIG_SETMASK, &former, NULL);
+		if (prctl(PR_SET_PDEATHSIG, SIGTERM) < 0 || getppid() != parent)
+			_exit(CLI_FAILED);
 		cli_end(cli, run(cli, args));
 	}
-	if (pid < 0 || TEMP_FAILURE_RETRY(waitpid(pid, &status, 0)) < 0) {
+	if (pid < 0)
 		fprintf(cli->err, "holdfast: cannot start a process: %s\n", strerror(errno));
-		return CLI_FAILED;
-	}
-	return WIFEXITED(status) ? (enum cli_exit)WEXITSTATUS(status) : CLI_FAILED;
+	last = pid < 0 ? 0 : wait_for_child(pid, &blocked, &status);
+	(void)sigprocmask(SIG_SETMASK, &former, NULL);
+	if (WIFSIGNALED(status))
+		(void)raise(WTERMSIG(status));
+	else if (last && (!tells || WEXITSTATUS(status) == CLI_OK))
+		(void)raise(last);
+	return pid > 0 && WIFEXITED(status) ? (enum cli_exit)WEXITSTATUS(status) : CLI_FAILED;
 }
 
 FILE *cli_capture(void)
@@ -161,11 +194,12 @@ FILE *cli_capture(void)
 
 char *cli_captured(FILE *f)
 {
+	off_t size = fflush(f) == 0 ? lseek(fileno(f), 0, SEEK_END) : -1;
 	char *text = NULL;
 	size_t n;
 
-	if (lseek(fileno(f), 0, SEEK_SET) < 0 ||
-	    file_read_all(fileno(f), CAPTURE_MAX, &text, &n) < 0)
+	if (size < 0 || lseek(fileno(f), 0, SEEK_SET) < 0 ||
+	    file_read_all(fileno(f), (size_t)size, &text, &n) < 0)
 		text = NULL;
 	(void)fclose(f);
 	return text;

@@ -76,7 +76,10 @@ struct cli_command {
 _Noreturn void cli_run(char **argv, FILE *in, FILE *out, FILE *err);
 /* The same in a process of its own, which is waited for. */
 enum cli_exit cli_run_apart(char **argv, FILE *in, FILE *out, FILE *err);
-enum cli_exit cli_apart(struct cli *cli, cli_function *run, const struct cli_args *args);
+/* That process gets our signals, and one that ends it ends us. If it only fails after such a
+ * signal, a caller who `tells` what is left goes on. */
+enum cli_exit cli_apart(struct cli *cli, cli_function *run, const struct cli_args *args,
+			bool tells);
 /* A file for what such a process prints; and its text, which closes it. NULL: no memory. */
 FILE *cli_capture(void);
 char *cli_captured(FILE *f);

@@ -343,7 +343,7 @@ enum cli_exit cli_run_apart(char **argv, FILE *in, FILE *out, FILE *err)
 {
 	struct cli cli = {.in = in, .out = out, .err = err};
 
-	return cli_apart(&cli, run_line, &(struct cli_args){.with = argv});
+	return cli_apart(&cli, run_line, &(struct cli_args){.with = argv}, true);
 }
 
 void cli_run(char **argv, FILE *in, FILE *out, FILE *err)

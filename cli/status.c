@@ -43,7 +43,7 @@ static void show_once(struct cli *cli, const struct cli_args *args, cli_function
 		inner.err = inner.out;
 		fprintf(inner.out, "%s\n", text_clock((int64_t)clock_wall_us()));
 	}
-	(void)cli_apart(&inner, picture, args);
+	(void)cli_apart(&inner, picture, args, false);
 	text = cli_captured(inner.out);
 	if (!text)
 		return;

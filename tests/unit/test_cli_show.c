@@ -256,6 +256,36 @@ static void end_watch(pid_t pid, int fd)
 	assert_int_equal(waitpid(pid, NULL, 0), pid);
 }
 
+static void on_term(int)
+{
+	_exit(CLI_TIMEOUT);
+}
+
+static enum cli_exit is_interrupted(struct cli *, const struct cli_args *args)
+{
+	if (args)
+		(void)signal(SIGTERM, on_term);
+	(void)kill(getppid(), SIGTERM);
+	return (enum cli_exit)pause();
+}
+
+/* As `node remove` runs `config apply`, which catches signals; and a command that does not. */
+TEST(a_signal_reaches_the_inner_command)
+{
+	struct cli cli = {.out = stdout, .err = stderr};
+	const struct cli_args args = {0};
+	int status;
+
+	for (int catches = 0; catches < 2; catches++) {
+		pid_t pid = fork();
+
+		if (pid == 0)
+			_exit((int)cli_apart(&cli, is_interrupted, catches ? &args : NULL, true));
+		assert_int_equal(waitpid(pid, &status, 0), pid);
+		assert_int_equal(status, catches ? W_EXITCODE(CLI_TIMEOUT, 0) : SIGTERM);
+	}
+}
+
 /* It goes on over restarts of the agent. */
 TEST(watch)
 {
