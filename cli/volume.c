@@ -260,12 +260,13 @@ static const json_t *find_snapshot(struct cli *cli, const char *volume, const ch
 static enum cli_exit mount_snapshot(struct cli *cli, const struct cli_args *args, const char *path)
 {
 	const json_t *snapshot, *places;
-	struct cli there = *cli;
+	struct cli there;
 	const char *on;
 
 	if (path[0] != '/')
 		cli_usage(cli, "--mount: '%s' is no full path", path);
 	snapshot = find_snapshot(cli, args->arg[0], args->arg[1]);
+	there = *cli; /* only now: outside of the cluster, a member was asked */
 	places = field_array(snapshot, "servers");
 	on = field_string(call_status(cli), "self");
 	if (!names_have(places, on))
