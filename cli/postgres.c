@@ -204,7 +204,7 @@ static const json_t *copy_on(const json_t *database, const char *node, bool othe
 	return NULL;
 }
 
-/* What a node says against running the group, else what there is to say of the database. */
+/* Which node has something against running the group, else what there is to say of the database. */
 static void describe(const json_t *status, const json_t *database, const struct plan *plan,
 		     char ret[static LINE_SIZE])
 {
@@ -213,8 +213,9 @@ static void describe(const json_t *status, const json_t *database, const struct 
 	const json_t *copy = copy_on(database, plan->self, true);
 
 	if (obstacle)
-		(void)snprintf(ret, LINE_SIZE, "on %s: %s", field_string(obstacle, "server"),
-			       field_string(obstacle, "text"));
+		(void)snprintf(ret, LINE_SIZE,
+			       "something is wrong on %s; holdfast status says what",
+			       field_string(obstacle, "server"));
 	else if (field_is(copy, "state", "copying") && field_integer(copy, "percent"))
 		(void)snprintf(ret, LINE_SIZE, "copying to %s: %d %%", field_string(copy, "server"),
 			       (int)field_integer(copy, "percent"));
