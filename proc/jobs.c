@@ -381,8 +381,8 @@ int proc_job_run(struct proc_jobs *jobs, const struct proc_program *program, pro
 		 void *userdata)
 {
 	_cleanup_free_ struct job *job = malloc(sizeof *job);
-	ha_time now = clock_boot();
 	int r = jobs->n >= JOBS_MAX ? -EAGAIN : job ? 0 : -ENOMEM;
+	ha_time now;
 
 	if (r >= 0 && jobs->socket < 0)
 		r = start_helper(jobs); /* it was not started again when it died */
@@ -390,6 +390,7 @@ int proc_job_run(struct proc_jobs *jobs, const struct proc_program *program, pro
 		r = send_program(jobs, jobs->last % INT32_MAX + 1, program);
 	if (r < 0)
 		return r;
+	now = clock_boot();
 	jobs->last = jobs->last % INT32_MAX + 1;
 	*job = (struct job){.next = jobs->list,
 			    .number = jobs->last,
