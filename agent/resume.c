@@ -130,11 +130,15 @@ static const char *refusal(const struct head *head)
 	return NULL;
 }
 
-/* With the version: another one may have other checks. */
+/* With the file of this program: another build may have other checks. 0: that is not known. */
 static uint64_t text_hash(const char *text)
 {
-	return hash64(hash64(HASH64_INIT, HOLDFAST_VERSION, sizeof HOLDFAST_VERSION), text,
-		      strlen(text));
+	uint64_t hash = hash64(HASH64_INIT, text, strlen(text));
+	struct stat st;
+
+	if (stat("/proc/self/exe", &st) < 0)
+		return 0;
+	return hash64_u64(hash64_u64(hash, st.st_ino), (uint64_t)st.st_mtime);
 }
 
 /* ---- the file ---- */
@@ -443,7 +447,8 @@ bool resume_has_text(const char *run_directory, const char *text)
 	_cleanup_close_ int fd = open_file(run_directory, O_RDONLY);
 	struct head head;
 
-	return fd >= 0 && look(fd, &head) && !refusal(&head) && head.text == text_hash(text);
+	return fd >= 0 && look(fd, &head) && !refusal(&head) && head.text &&
+	       head.text == text_hash(text);
 }
 
 const char *resume_look(const char *run_directory, struct resume_left *ret)

@@ -70,7 +70,7 @@ void resume_note_lease(struct resume *resume, uint64_t number, ha_time until, bo
 
 /* For `holdfastd --cleanup` after an end: an agent is about to come that will go on. */
 bool resume_is_due(const char *run_directory);
-/* There is memory to go on with, and its agent was of this version and ran by this very text. */
+/* There is memory to go on with, and its agent was this program and ran by this very text. */
 bool resume_has_text(const char *run_directory, const char *text);
 
 /* ---- holdfastd --hand-over ---- */
