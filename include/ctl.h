@@ -214,7 +214,7 @@ _must_check_ int ctl_client_next(struct ctl_client *client, uint64_t timeout_us,
 
 /*
  * The reply of GetStatus by the manager's shortcut (docs/manager.md), which costs the agent at
- * `path` nothing. It may be 0.1 s old: for people to look at, not for decisions. The caller owns
+ * `path` nothing. It may be 1 s old: for people to look at, not for decisions. The caller owns
  * it. NULL, after half a second at most: there is none, and the agent itself will tell why.
  */
 json_t *ctl_client_shortcut(const char *path);

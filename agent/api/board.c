@@ -10,7 +10,8 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#define FRESH_US USEC_PER_SEC  /* while nothing happens, only counters get old */
+#define FRESH_US USEC_PER_SEC	       /* while nothing happens, only counters get old */
+#define STATS_US (100 * USEC_PER_MSEC) /* between two questions to the monitors */
 #define LINK_US	 USEC_PER_MSEC /* for each link: their figures take long, and are not made anew */
 
 #define COUNT(list)	    (sizeof(list) / sizeof *(list))
@@ -390,7 +391,7 @@ void board_refresh(struct api *api, bool changing)
 	ha_time now = clock_boot();
 
 	/* Not each time: the monitors' answer spoils the board, which would be wanted again. */
-	if (api->host->config->n_monitors && ha_time_since(now, api->stats_at) >= FRESH_US) {
+	if (api->host->config->n_monitors && ha_time_since(now, api->stats_at) >= STATS_US) {
 		api->stats_at = now;
 		monitor_stats_refresh(api->monitors);
 	}
