@@ -47,17 +47,22 @@ static bool read_stat(int32_t pid, struct proc_stat *ret)
 	return n >= 0 && proc_stat_parse(text, (size_t)n, ret) >= 0;
 }
 
-/* The next process of /proc that lives: a zombie does nothing any more. False: there is none. */
-static bool next_process(DIR *proc, struct proc_stat *ret)
+/* A zombie does nothing any more. */
+static bool lives(int32_t pid, struct proc_stat *ret)
+{
+	return read_stat(pid, ret) && !strchr("ZXx", ret->state);
+}
+
+/* The next process of /proc; 0: there is none. */
+static int32_t next_process(DIR *proc)
 {
 	const struct dirent *entry;
 	uint64_t pid;
 
 	while ((entry = readdir(proc)))
-		if (parse_u64(entry->d_name, 1, INT32_MAX, &pid) >= 0 &&
-		    read_stat((int32_t)pid, ret) && !strchr("ZXx", ret->state))
-			return true;
-	return false;
+		if (parse_u64(entry->d_name, 1, INT32_MAX, &pid) >= 0)
+			return (int32_t)pid;
+	return 0;
 }
 
 /* ---- process: enough processes of a name live ---- */
@@ -98,8 +103,8 @@ static int look(const struct monitor *m)
 	if (!proc)
 		return -errno;
 	seen.n = 0;
-	while (fits && next_process(proc, &stat))
-		fits = add_name(stat.name);
+	for (int32_t pid; fits && (pid = next_process(proc));)
+		fits = !lives(pid, &stat) || add_name(stat.name);
 	(void)closedir(proc); /* was only read */
 	seen.at = fits ? clock_boot() : HA_TIME_ZERO;
 	return fits ? 0 : -ENOMEM;
@@ -197,8 +202,8 @@ static void count_program(const struct monitor *m, struct job_result *ret)
 		return;
 	}
 	resolve(m->config->process, &program);
-	while (next_process(directory, &stat))
-		ret->value[0] += is_program(stat.pid, &program);
+	for (int32_t pid; (pid = next_process(directory));)
+		ret->value[0] += is_program(pid, &program) && lives(pid, &stat);
 	(void)closedir(directory); /* was only read */
 }
 
