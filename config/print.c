@@ -121,8 +121,10 @@ char *config_print_by(struct config_printer *p, enum config_section section, con
 	     section == CONFIG_FILE && key->name; key++)
 		if (!p->managed || key->section >= CONFIG_MANAGED)
 			print_objects(p, key, p->config, 0);
-	if (fclose(p->out) == 0)
+	if (fclose(p->out) == 0) {
+		p->text[size] = '\0'; /* a default that was dropped may stand behind it */
 		return p->text;
+	}
 	free(p->text);
 	return NULL;
 }
