@@ -12,25 +12,47 @@
 
 bool config_keys_at(size_t i, struct config_keys *ret)
 {
+	static const char *const places[CONFIG_SECTION_COUNT_] = {
+		[CONFIG_FILE] = "the top level of the file",
+		[CONFIG_CLUSTER] = "cluster",
+		[CONFIG_AGENT] = "agent",
+		[CONFIG_WATCHDOG] = "watchdog in agent",
+		[CONFIG_QUORUM_DISK] = "quorum_disk",
+		[CONFIG_FENCING] = "fencing",
+		[CONFIG_DEVICE] = "devices in fencing",
+		[CONFIG_NODE] = "nodes",
+		[CONFIG_LEVEL] = "fence of nodes",
+		[CONFIG_GROUP] = "groups",
+		[CONFIG_RESOURCE] = "resources",
+		[CONFIG_EXCLUSION] = "exclusions",
+		[CONFIG_MONITOR] = "monitors",
+		[CONFIG_STORAGE] = "storage",
+		[CONFIG_OWN_SITE] = "site",
+		[CONFIG_MANAGED] = "managed",
+		[CONFIG_VOLUME] = "volumes",
+		[CONFIG_SITE] = "sites",
+		[CONFIG_PAIR] = "pairs",
+		[CONFIG_ACCOUNT] = "accounts",
+	};
 	size_t n = 0;
 
 	if (i < CONFIG_SECTION_COUNT_) {
-		*ret = (struct config_keys){(enum config_section)i, config_sections[i].place, NULL,
-					    config_sections[i].keys};
+		*ret = (struct config_keys){(enum config_section)i, places[i], NULL,
+					    config_section_keys[i]};
 		return true;
 	}
 	i -= CONFIG_SECTION_COUNT_;
 	while (n < i && resource_types[n])
 		n++;
 	if (resource_types[n]) {
-		*ret = (struct config_keys){CONFIG_RESOURCE, config_sections[CONFIG_RESOURCE].place,
+		*ret = (struct config_keys){CONFIG_RESOURCE, places[CONFIG_RESOURCE],
 					    resource_types[n]->name, resource_types[n]->keys};
 		return true;
 	}
 	i -= n;
 	if (i >= MONITOR_TYPE_COUNT_)
 		return false;
-	*ret = (struct config_keys){CONFIG_MONITOR, config_sections[CONFIG_MONITOR].place,
+	*ret = (struct config_keys){CONFIG_MONITOR, places[CONFIG_MONITOR],
 				    config_monitor_types[i].name, config_monitor_types[i].keys};
 	return true;
 }

@@ -326,7 +326,7 @@ int config_keep_own(struct config *config, const struct config *own)
 	int changed = 0;
 
 	for (size_t i = 0; i < sizeof sections / sizeof *sections - !same_disk; i++)
-		for (const struct config_key *key = config_sections[sections[i]].keys; key->name;
+		for (const struct config_key *key = config_section_keys[sections[i]]; key->name;
 		     key++) {
 			int r = key->local ? keep_field(key, config, own) : 0;
 

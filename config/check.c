@@ -1,11 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What no value alone shows: whether names and addresses are distinct, whether a majority is
- * possible, whether times fit together, and whether every takeover has something that enforces its
- * proof (protocol.md Q1). Devices of fencing are in check_fence.c. */
+ * possible, and whether every takeover has something that enforces its proof (protocol.md Q1). */
 #include "config/internal.h"
 
 #include "include/resource.h"
-#include "include/volume.h"
 #include "util/address.h"
 #include "util/conftext.h"
 #include "util/parse.h"
@@ -17,19 +15,25 @@
 
 /* ---- what groups ask of each other: waits (rule G13) and exclusions (rule G11) ---- */
 
+/* ---- waits on the same node ---- */
+
 /* Adds the groups that must be online on a node before `group` can be, and those that these need
- * there in turn. `surely`: only by waits that are never given up. */
-static void add_companions(const struct config *config, uint16_t group, bool surely,
-			   bool with[GROUPS_MAX])
+ * there in turn. */
+static void add_companions(const struct config *config, uint16_t group, bool with[GROUPS_MAX])
 {
-	const struct group_config *at = &config->groups[group];
+	uint16_t stack[GROUPS_MAX] = {group}, n = 1;
 
 	with[group] = true;
-	if (!at->start_same_node || (surely && at->start_wait_continue))
-		return;
-	for (uint8_t k = 0; k < at->n_start_after; k++)
-		if (!with[at->start_after[k]])
-			add_companions(config, at->start_after[k], surely, with);
+	while (n > 0) {
+		const struct group_config *at = &config->groups[stack[--n]];
+
+		for (uint8_t k = 0; at->start_same_node && k < at->n_start_after; k++) {
+			if (with[at->start_after[k]])
+				continue;
+			with[at->start_after[k]] = true;
+			stack[n++] = at->start_after[k];
+		}
+	}
 }
 
 static void check_common_node(const struct config *config, uint16_t group,
@@ -84,7 +88,7 @@ static void check_same_node(const struct config *config, uint16_t i, struct conf
 
 	if (!group->start_same_node || group->n_start_after == 0)
 		return;
-	add_companions(config, i, false, with);
+	add_companions(config, i, with);
 	check_common_node(config, i, with, report);
 	check_apart(config, i, with, report);
 }
@@ -105,7 +109,7 @@ static void check_everywhere(const struct config *config, uint16_t i, struct con
 	}
 }
 
-static void check_waits(const struct config *config, struct config_report *report)
+static void config_check_waits(const struct config *config, struct config_report *report)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		check_everywhere(config, i, report);
@@ -135,6 +139,8 @@ static void check_places(const struct config *config, const struct monitor_confi
 	}
 }
 
+/* ---- steps ---- */
+
 static void check_steps(const struct monitor_config *monitor, struct config_report *report)
 {
 	bool object = monitor->recovery == RECOVER_RESOURCE || monitor->recovery == RECOVER_GROUP;
@@ -159,6 +165,8 @@ static void check_gate(const struct monitor_config *monitor, struct config_repor
 			     monitor->timing ? "Remove timing = \"active\""
 					     : "A floating IP is only where it runs");
 }
+
+/* ---- what it looks at ---- */
 
 static bool same_text(const char *a, const char *b)
 {
@@ -208,6 +216,12 @@ static void check_monitor(const struct config *config, uint16_t i, struct config
 			     monitor->http_status);
 }
 
+static void config_check_monitors(const struct config *config, struct config_report *report)
+{
+	for (uint16_t i = 0; i < config->n_monitors; i++)
+		check_monitor(config, i, report);
+}
+
 /* ---- whether a quorum disk has anything to decide (docs/disk.md) ---- */
 
 bool config_tie_possible(const struct config *config)
@@ -226,38 +240,18 @@ bool config_tie_possible(const struct config *config)
 	return total && total % 2 == 0 && sum[total / 2];
 }
 
-struct votes {
-	uint32_t total, most;
-	uint8_t voters, hosts;
-	const struct node_config *biggest;
-};
-
-static struct votes count_votes(const struct config *config)
-{
-	struct votes votes = {.total = 0};
-
-	for (uint8_t i = 0; i < config->n_nodes; i++) {
-		const struct node_config *node = &config->nodes[i];
-
-		votes.total += node->votes;
-		votes.voters = (uint8_t)(votes.voters + (node->votes > 0));
-		votes.hosts = (uint8_t)(votes.hosts + !node->witness);
-		if (node->votes > votes.most) {
-			votes.most = node->votes;
-			votes.biggest = node;
-		}
-	}
-	return votes;
-}
-
 static void check_halves(const struct config *config, struct config_report *report)
 {
 	unsigned int line = config->quorum_disk.line;
-	struct votes votes = count_votes(config);
+	uint32_t votes = 0, voters = 0;
 
-	if (config_tie_possible(config) || votes.total == 0)
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		votes += config->nodes[i].votes;
+		voters += config->nodes[i].votes > 0;
+	}
+	if (config_tie_possible(config) || votes == 0)
 		return;
-	if (votes.voters == 2)
+	if (voters == 2)
 		config_report_error(
 			report, line,
 			"quorum_disk: both nodes need the same number of votes, or one of them can "
@@ -269,7 +263,7 @@ static void check_halves(const struct config *config, struct config_report *repo
 			"the disk has nothing to decide. It only shows which nodes run");
 }
 
-static void check_quorum_disk(const struct config *config, struct config_report *report)
+static void config_check_quorum_disk(const struct config *config, struct config_report *report)
 {
 	const struct quorum_disk_config *disk = &config->quorum_disk;
 	char is[DURATION_STRLEN], must[DURATION_STRLEN];
@@ -339,7 +333,7 @@ static const char *find_fault(const struct config *config, const char *address, 
 }
 
 /* Which addresses can be an arbiter, and for whom; needs groups. */
-static void check_arbiter(const struct config *config, struct config_report *report)
+static void config_check_arbiter(const struct config *config, struct config_report *report)
 {
 	if (!config->arbiters)
 		return;
@@ -433,6 +427,30 @@ static void check_node(const struct config *config, const struct node_config *no
 			     "node");
 }
 
+struct votes {
+	uint32_t total, most;
+	uint8_t voters, hosts;
+	const struct node_config *biggest;
+};
+
+static struct votes count_votes(const struct config *config)
+{
+	struct votes votes = {.total = 0};
+
+	for (uint8_t i = 0; i < config->n_nodes; i++) {
+		const struct node_config *node = &config->nodes[i];
+
+		votes.total += node->votes;
+		votes.voters = (uint8_t)(votes.voters + (node->votes > 0));
+		votes.hosts = (uint8_t)(votes.hosts + !node->witness);
+		if (node->votes > votes.most) {
+			votes.most = node->votes;
+			votes.biggest = node;
+		}
+	}
+	return votes;
+}
+
 /* Of two equal halves one goes on. */
 static bool halves_decided(const struct config *config)
 {
@@ -458,7 +476,7 @@ static void check_votes(const struct config *config, struct config_report *repor
 		return;
 	if (config->arbiters && config->takeover == TAKEOVER_LEASE &&
 	    config_count_nodes(config) == 2)
-		return; /* check_arbiter() says what is wrong */
+		return; /* config_check_arbiter() says what is wrong */
 	if (votes.voters == 2 && config->takeover == TAKEOVER_FENCE &&
 	    config_relies_on_leases(config) && !halves_decided(config))
 		config_report_error(
@@ -553,325 +571,6 @@ static void check_access_groups(const struct config *config, struct config_repor
 				admin, keys[i]);
 }
 
-/* ---- file systems of different groups in one another, or in one place (rule G31) ---- */
-
-static bool share_a_node(const struct config *config, uint16_t a, uint16_t b)
-{
-	for (uint8_t x = 0; x < config->n_exclusions; x++) {
-		const struct exclusion_config *rule = &config->exclusions[x];
-
-		if (rule->absolute && rule_has(rule, a) && rule_has(rule, b))
-			return false;
-	}
-	return nodes_of(&config->groups[a]) & nodes_of(&config->groups[b]);
-}
-
-/* Rule G21: it runs only where the other one does, and stops before it. */
-static bool follows(const struct config *config, uint16_t group, uint16_t other)
-{
-	bool with[GROUPS_MAX] = {false};
-
-	add_companions(config, group, true, with);
-	return with[other];
-}
-
-static void check_two_mounts(const struct config *config, const struct config_mounts *m,
-			     uint16_t inner, uint16_t outer, struct config_report *report)
-{
-	const struct resource_config *r = &config->resources[inner];
-	const struct resource_config *around = &config->resources[outer];
-	bool same = strcmp(m->path[inner], m->path[outer]) == 0;
-
-	if (same && r->group == around->group && inner > outer)
-		config_error(report, CONFIG_RESOURCE, r, "resource \"%s\" has the same mount_point",
-			     around->name);
-	if (r->group == around->group || !share_a_node(config, r->group, around->group))
-		return;
-	if (same && inner > outer)
-		config_error(report, CONFIG_RESOURCE, r,
-			     "resource \"%s\" of group \"%s\" has the same mount_point. Choose "
-			     "another one, or keep the groups on different nodes (exclusions)",
-			     around->name, config->groups[around->group].name);
-	if (config_is_inside(m->path[inner], m->path[outer]) &&
-	    !follows(config, r->group, around->group))
-		config_error(
-			report, CONFIG_RESOURCE, r,
-			"%.100s is on the file system of group \"%s\" (resource \"%s\"), which "
-			"can be on another node. Put both in one group, or set start_after = "
-			"\"%s\" and start_after_same_node = true",
-			m->path[inner], config->groups[around->group].name, around->name,
-			config->groups[around->group].name);
-}
-
-static void check_mounts(const struct config *config, struct config_report *report)
-{
-	_cleanup_(config_free_mounts) struct config_mounts *m = config_find_mounts(config);
-
-	for (uint16_t i = 0; m && i < config->n_resources; i++)
-		for (uint16_t k = 0; m->path[i] && k < config->n_resources; k++)
-			if (k != i && m->path[k])
-				check_two_mounts(config, m, i, k, report);
-}
-
-/* ---- what replicated volumes need of the rest of the file (docs/volumes.md) ---- */
-
-/* What no two of them may have. */
-static void check_ids(const struct config *config, const struct volume_config *volume,
-		      struct config_report *report)
-{
-	if (volume->id > config->managed.last_id)
-		config_error(report, CONFIG_VOLUME, volume, "id is above last_id in managed");
-	for (const struct volume_config *other = config->volumes; other < volume; other++)
-		if (other->id % VOLUME_PORTS == volume->id % VOLUME_PORTS)
-			config_error(report, CONFIG_VOLUME, volume,
-				     "id has the same TCP port as that of volume \"%s\"",
-				     other->name);
-}
-
-static void check_storage(const struct config *config, const struct volume_config *volume,
-			  struct config_report *report)
-{
-	const struct storage_config *storage = &config->storage;
-
-	if (!storage->volume_group)
-		config_error(report, CONFIG_VOLUME, volume,
-			     "needs a volume group of LVM on its nodes. Set storage = { "
-			     "volume_group = \"vg0\"; };");
-	else if (volume->thin && !storage->thin_pool)
-		config_error(report, CONFIG_VOLUME, volume,
-			     "needs a thin pool. Set thin_pool in storage");
-}
-
-static void check_pair(const struct config *config, const struct pair_config *pair,
-		       struct config_report *report)
-{
-	int volume = config_find(config, CONFIG_VOLUME, pair->name);
-
-	if (volume < 0)
-		config_error(report, CONFIG_PAIR, pair, "there is no such volume");
-	else if (config->volumes[volume].back &&
-		 strcmp(config->volumes[volume].back, VOLUME_BACK_NOW) != 0)
-		config_error(
-			report, CONFIG_PAIR, pair,
-			"volume \"%s\" gets the data of snapshot \"%s\" first. Start its group, "
-			"and wait for that",
-			pair->name, config->volumes[volume].back);
-	if (pair->site[0] && config_find(config, CONFIG_SITE, pair->site) < 0)
-		config_error(report, CONFIG_PAIR, pair, "there is no site \"%s\"", pair->site);
-}
-
-/* Rule U11: the row that says which copy is complete must be one. */
-static void check_quorum(const struct config *config, struct config_report *report)
-{
-	if (config_has_arbiter(config) && config_core_volumes(config))
-		config_report_error(
-			report, config_key_line(config, "arbiter"),
-			"arbiter: with an arbiter alone, both nodes could change a %s while "
-			"they cannot reach each other. Use a quorum_disk, fencing, or a third node "
-			"(witness = true) instead",
-			config->n_volumes ? "volume" : "database");
-}
-
-/* Somewhere both its group and its data can be. */
-static void check_place(const struct config *config, const struct resource_config *r,
-			struct config_report *report)
-{
-	const struct group_config *group = &config->groups[r->group];
-	const struct volume_config *volume = &config->volumes[r->volume];
-	bool found = false;
-
-	for (uint8_t i = 0; i < group->n_nodes; i++)
-		found |= memchr(volume->nodes, group->nodes[i], volume->n_nodes) != NULL;
-	if (!found)
-		config_error(report, CONFIG_RESOURCE, r,
-			     "no node of group \"%s\" has a copy of volume \"%s\"", group->name,
-			     volume->name);
-}
-
-/* A file system on a volume that nobody starts before it. */
-static void check_below(const struct config *config, uint16_t index, struct config_report *report)
-{
-	const struct resource_config *r = &config->resources[index], *below;
-	const struct volume_config *volume = config_volume_of(config, index);
-	uint16_t i = volume ? config_volume_resource(config, (uint8_t)(volume - config->volumes))
-			    : UINT16_MAX;
-
-	if (!volume || r->volume != UINT8_MAX || i == UINT16_MAX)
-		return;
-	below = &config->resources[i];
-	if (depends_on(r, i))
-		return;
-	if (below->group == r->group)
-		config_error(report, CONFIG_RESOURCE, r,
-			     "it is on volume \"%s\", which must start first. Set depends = "
-			     "\"%s\"",
-			     volume->name, below->name);
-	else
-		config_error(report, CONFIG_RESOURCE, r,
-			     "it is on volume \"%s\". Add { name = \"%s-volume\"; type = "
-			     "\"volume\"; volume = \"%s\"; } to its group, and set depends = "
-			     "\"%s-volume\"",
-			     volume->name, r->name, volume->name, r->name);
-}
-
-static void check_volumes(const struct config *config, struct config_report *report)
-{
-	for (uint8_t i = 0; i < config->n_volumes; i++) {
-		check_ids(config, &config->volumes[i], report);
-		check_storage(config, &config->volumes[i], report);
-	}
-	for (uint8_t i = 0; i < config->n_pairs; i++)
-		check_pair(config, &config->pairs[i], report);
-	if (config->storage.volume_group && config->storage.link > config->n_links)
-		config_report_error(report, config->storage.line,
-				    "storage: copy_link = %u, but nodes have %u links",
-				    config->storage.link, config->n_links);
-	check_quorum(config, report);
-	for (uint16_t i = 0; i < config->n_resources; i++) {
-		if (config->resources[i].volume != UINT8_MAX)
-			check_place(config, &config->resources[i], report);
-		check_below(config, i, report);
-	}
-}
-
-/* ---- whether the times of heartbeats and leases fit together ---- */
-
-struct bound {
-	const char *key, *other; /* `other` gives the limit */
-	uint64_t value, limit, other_value;
-	bool most; /* the limit is an upper one */
-	const char *why;
-};
-
-static void check_bound(const struct config *config, const struct bound *bound,
-			struct config_report *report)
-{
-	char value[DURATION_STRLEN], limit[DURATION_STRLEN], other[DURATION_STRLEN];
-	unsigned int line = config_key_line(config, bound->key);
-
-	if (bound->most ? bound->value <= bound->limit : bound->value >= bound->limit)
-		return;
-	/* One of the two was set: that is the line to show. */
-	if (line == 0)
-		line = config_key_line(config, bound->other);
-	config_report_error(report, line,
-			    "cluster: %s = \"%s\" must be at %s \"%s\" with %s = \"%s\": %s",
-			    bound->key, format_duration(value, bound->value),
-			    bound->most ? "most" : "least", format_duration(limit, bound->limit),
-			    bound->other, format_duration(other, bound->other_value), bound->why);
-}
-
-static void check_late_warning(const struct config *config, struct config_report *report)
-{
-	const struct timing_config *t = &config->timing;
-	uint64_t least = t->interval_us * 100 / t->timeout_us + 1;
-
-	if (t->late_percent >= least)
-		return;
-	config_report_error(report, config_key_line(config, "late_warning"),
-			    "cluster: late_warning = \"%" PRIu32 "%%\" must be at least \"%" PRIu64
-			    "%%\", or heartbeats that are in time count as late",
-			    t->late_percent, least);
-}
-
-void config_check_timing(const struct config *config, struct config_report *report)
-{
-	const struct timing_config *t = &config->timing;
-	const struct bound bounds[] = {
-		{"interval", "detection_time", t->interval_us, CONFIG_INTERVAL_MIN, t->detection_us,
-		 false, "shorter intervals are not supported"},
-		{"interval", "detection_time", t->interval_us, CONFIG_INTERVAL_MAX, t->detection_us,
-		 true, "longer intervals are not supported"},
-		{"timeout", "interval", t->timeout_us, 3 * t->interval_us, t->interval_us, false,
-		 "one or two lost heartbeats must not count as a failure"},
-		{"stall_timeout", "timeout", t->stall_timeout_us, t->timeout_us, t->timeout_us,
-		 false, "other nodes do not notice earlier that holdfastd is not responding"},
-		{"lease", "timeout", t->lease_us, t->timeout_us, t->timeout_us, false,
-		 "a node must not stop its groups before it counts as failed"},
-		{"lease", "timeout", t->lease_us, 10 * t->timeout_us, t->timeout_us, true,
-		 "every failover waits until the lease has expired"},
-		{"startup_wait", "timeout", t->startup_wait_us, 3 * t->timeout_us, t->timeout_us,
-		 false, "nodes that start together need that long to find each other"},
-		{"request_timeout", "lease", t->request_timeout_us, 2 * t->lease_us, t->lease_us,
-		 false, "commands must not fail because one node fails"},
-		{"flap_window", "timeout", t->flap_window_us, t->flap_limit * 2 * t->timeout_us,
-		 t->timeout_us, false, "a node cannot fail flap_limit times in a shorter time"},
-		{"quarantine", "timeout", t->quarantine_us, t->timeout_us, t->timeout_us, false,
-		 "a shorter quarantine has no effect"},
-		{"quarantine_max", "quarantine", t->quarantine_max_us, t->quarantine_us,
-		 t->quarantine_us, false,
-		 "the longest quarantine cannot be shorter than the first"},
-	};
-
-	for (size_t i = 0; i < sizeof bounds / sizeof *bounds; i++)
-		check_bound(config, &bounds[i], report);
-	check_late_warning(config, report);
-}
-
-static void check_agent_watchdog(const struct config *config, struct config_report *report)
-{
-	uint64_t least = config_watchdog_margin_us(config, &config->watchdog);
-	char is[DURATION_STRLEN], must[DURATION_STRLEN], timeout[DURATION_STRLEN];
-	unsigned int line = config_key_line(config, "lease_margin");
-
-	if (!config->watchdog.device)
-		return;
-	if (config->watchdog.timeout_us % USEC_PER_SEC)
-		config_report_error(report, config->watchdog.line,
-				    "watchdog: timeout = \"%s\" must be a whole number of seconds",
-				    format_duration(timeout, config->watchdog.timeout_us));
-	if (config->timing.lease_margin_us < least)
-		config_report_error(
-			report, line ? line : config->watchdog.line,
-			"cluster: lease_margin = \"%s\" is too short: groups could start elsewhere "
-			"before the watchdog has reset a node that hangs. Set lease_margin = "
-			"\"%s\" on all nodes, or the timeout of the watchdog (\"%s\") lower",
-			format_duration(is, config->timing.lease_margin_us),
-			format_duration(must, least),
-			format_duration(timeout, config->watchdog.timeout_us));
-}
-
-/* ---- two sites ---- */
-
-static void check_failover(const struct config *config, struct config_report *report)
-{
-	const struct own_site_config *site = &config->site;
-	uint64_t wait = config_site_wait_us(config);
-	char is[DURATION_STRLEN], must[DURATION_STRLEN];
-
-	if (site->failover_manual)
-		return;
-	if (!site->etcd)
-		config_report_error(
-			report, site->line,
-			"site: failover = \"auto\" needs etcd: without it no site can "
-			"know that the other one is down. Set etcd, or remove failover");
-	else if (site->failover_after_us < wait)
-		config_report_error(report, site->line,
-				    "site: failover_after = \"%s\" must be at least \"%s\", since "
-				    "a lost site may go on for so long",
-				    format_duration(is, site->failover_after_us),
-				    format_duration(must, wait));
-}
-
-static void check_sites(const struct config *config, struct config_report *report)
-{
-	const struct own_site_config *site = &config->site;
-
-	if (site->address)
-		check_failover(config, report);
-	if (site->address && !site->etcd_user != !site->etcd_password_file)
-		config_report_error(report, site->line,
-				    "site: etcd_user and etcd_password_file belong together. Set "
-				    "both, or none");
-	for (uint16_t g = 0; !site->address && g < config->n_groups; g++)
-		if (config->groups[g].site)
-			config_error(report, CONFIG_GROUP, &config->groups[g],
-				     "site = \"active\" needs another site. Add site = { address = "
-				     "\"ADDRESS\"; }; to the file, then pair the clusters with "
-				     "holdfast site pair");
-}
-
 /* ---- all of it ---- */
 
 void config_check_fields(const struct config *config, enum config_section section,
@@ -900,7 +599,7 @@ static void check_parts(const struct config *config, unsigned int parts,
 {
 	if (parts & CHECK_CLUSTER) {
 		config_check_timing(config, report);
-		check_agent_watchdog(config, report);
+		config_check_watchdog(config, report);
 		check_access_groups(config, report);
 	}
 	if (parts & CHECK_NODES) {
@@ -909,19 +608,18 @@ static void check_parts(const struct config *config, unsigned int parts,
 		config_check_fields(config, CONFIG_DEVICE, check_field, report);
 		config_check_fields(config, CONFIG_CLUSTER, check_field, report);
 		check_nodes(config, report);
-		check_quorum_disk(config, report);
+		config_check_quorum_disk(config, report);
 	}
 	if (parts & CHECK_MONITORS) {
 		check_names(config, CONFIG_MONITOR, report);
 		config_check_fields(config, CONFIG_MONITOR, check_field, report);
-		for (uint16_t i = 0; i < config->n_monitors; i++)
-			check_monitor(config, i, report);
+		config_check_monitors(config, report);
 	}
 	if ((parts & CHECK_NODES) && (parts & CHECK_GROUPS)) {
 		config_check_fencing(config, report);
-		check_arbiter(config, report);
-		check_volumes(config, report);
-		check_sites(config, report);
+		config_check_arbiter(config, report);
+		config_check_volumes(config, report);
+		config_check_sites(config, report);
 	}
 	if (!(parts & CHECK_GROUPS))
 		return;
@@ -935,8 +633,8 @@ static void check_parts(const struct config *config, unsigned int parts,
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type->check)
 			config->resources[i].type->check(config, i, report);
-	check_mounts(config, report);
-	check_waits(config, report);
+	config_check_mounts(config, report);
+	config_check_waits(config, report);
 }
 
 static void check_and_advise(const struct config *config, unsigned int parts,

@@ -8,9 +8,9 @@
 static bool has_heirs(const struct config *config, uint8_t node)
 {
 	for (uint16_t g = 0; g < config->n_groups; g++)
-		if (config->groups[g].n_nodes > 1 &&
-		    node_mask_has(nodes_of(&config->groups[g]), node))
-			return true;
+		for (uint8_t k = 0; k < config->groups[g].n_nodes; k++)
+			if (config->groups[g].nodes[k] == node && config->groups[g].n_nodes > 1)
+				return true;
 	return false;
 }
 
@@ -62,6 +62,14 @@ static void check_reservations(const struct config *config,
 			     config->cluster_name);
 }
 
+static void check_device(const struct config *config, uint8_t i, struct config_report *report)
+{
+	const struct fence_device_config *device = &config->fencing.devices[i];
+
+	check_power(device, report);
+	check_reservations(config, device, report);
+}
+
 /* ---- levels ---- */
 
 /* What one device of a level acts on. */
@@ -110,7 +118,6 @@ static bool same_target(const struct target *a, const struct target *b)
 	       same_text(a->port, b->port) && same_text(a->device->agent, b->device->agent);
 }
 
-/* One device of one level of a node. */
 struct use_at {
 	const struct node_config *node;
 	const struct fence_level_config *level;
@@ -183,10 +190,8 @@ static void check_levels_there(const struct config *config, struct config_report
 
 void config_check_fencing(const struct config *config, struct config_report *report)
 {
-	for (uint8_t i = 0; i < config->fencing.n_devices; i++) {
-		check_power(&config->fencing.devices[i], report);
-		check_reservations(config, &config->fencing.devices[i], report);
-	}
+	for (uint8_t i = 0; i < config->fencing.n_devices; i++)
+		check_device(config, i, report);
 	for (uint8_t a = 0; a < config->n_nodes; a++)
 		for (uint8_t b = (uint8_t)(a + 1); b < config->n_nodes; b++)
 			compare_fencing(config, &config->nodes[a], &config->nodes[b], report);

@@ -10,7 +10,8 @@
 const struct volume_config *config_volume_of(const struct config *config, uint16_t resource)
 {
 	const struct resource_config *r = &config->resources[resource];
-	const char *device = config_text_of(r, "device");
+	const struct config_key *key = config_key_find(CONFIG_RESOURCE, r, "device");
+	const char *device = key ? *(char **)config_field(key, (void *)(uintptr_t)r) : NULL;
 	size_t n = strlen(VOLUME_DEVICES);
 	int i = r->volume;
 

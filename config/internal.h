@@ -63,15 +63,7 @@ bool config_section_is_list(enum config_section section);
 void *config_object_add(void *within, enum config_section section);
 void config_set_line(enum config_section section, void *object, unsigned int line);
 
-/* A section of the file, and where its objects lie in struct config. */
-struct config_layout {
-	const char *word, *place; /* for one of its objects; for where they stand in the file */
-	const struct config_key *keys;
-	size_t array, size, count, line; /* size 0: there is one, whose keys are in struct config */
-	uint8_t width;			 /* of the count, in bytes */
-	size_t there; /* a path that is set if there is one; 0: there always is */
-};
-extern const struct config_layout config_sections[CONFIG_SECTION_COUNT_];
+extern const struct config_key *const config_section_keys[CONFIG_SECTION_COUNT_];
 
 struct config_monitor_type {
 	const char *name;
@@ -98,8 +90,6 @@ const struct config_key *config_key_find(enum config_section section, const void
 					 const char *name);
 /* Where an object has the value. */
 void *config_field(const struct config_key *key, void *object);
-/* What a key of a resource is set to; NULL: it is not, or its type has no such key. */
-const char *config_text_of(const struct resource_config *r, const char *name);
 struct config_slot config_slot(const struct config *config, enum config_section section,
 			       const struct config_key *key, const void *object);
 /* The line of a key of `cluster`; 0: not set there. */
@@ -159,9 +149,14 @@ void config_free_mounts(struct config_mounts **m);
 bool config_is_inside(const char *path, const char *outer);
 /* Makes resources depend on those on whose file systems they are. */
 void config_order_mounts(struct config *config, struct config_report *report);
+void config_check_mounts(const struct config *config, struct config_report *report);
 
 /* With devices, levels and delays; needs groups. */
 void config_check_fencing(const struct config *config, struct config_report *report);
+void config_check_watchdog(const struct config *config, struct config_report *report);
+void config_check_sites(const struct config *config, struct config_report *report);
+/* Volumes, and the resources that use them; needs groups. */
+void config_check_volumes(const struct config *config, struct config_report *report);
 /* Calls `check` for each value of each object. */
 typedef void config_field_check(const struct config_slot *slot, struct config_report *report);
 void config_check_fields(const struct config *config, enum config_section section,
@@ -176,14 +171,6 @@ static inline node_mask nodes_of(const struct group_config *group)
 	for (uint8_t i = 0; i < group->n_nodes; i++)
 		mask |= node_bit(group->nodes[i]);
 	return mask;
-}
-
-static inline bool depends_on(const struct resource_config *r, uint16_t other)
-{
-	for (uint8_t k = 0; k < r->n_deps; k++)
-		if (r->deps[k] == other)
-			return true;
-	return false;
 }
 
 static inline bool rule_has(const struct exclusion_config *exclusion, uint16_t group)

@@ -423,44 +423,27 @@ static const struct config_key account[] = {
 	 .help = "its number"},
 	{.name = NULL},
 };
-
-/* ---- sections ---- */
-
-#define ONE(f) .line = offsetof(struct config, f.line)
-#define IF(f)  .there = offsetof(struct config, f)
-#define MANY(in, list, n, type) \
-	.array = offsetof(struct in, list), .size = sizeof(struct type), \
-	.count = offsetof(struct in, n), .width = sizeof(((struct in *)NULL)->n), \
-	.line = offsetof(struct type, line)
-
-const struct config_layout config_sections[CONFIG_SECTION_COUNT_] = {
-	[CONFIG_FILE] = {"the configuration", "the top level of the file", .keys = file},
-	[CONFIG_CLUSTER] = {"cluster", "cluster", .keys = cluster},
-	[CONFIG_AGENT] = {"agent", "agent", .keys = agent},
-	[CONFIG_WATCHDOG] = {"watchdog", "watchdog in agent", watchdog, ONE(watchdog)},
-	[CONFIG_QUORUM_DISK] = {"quorum_disk", "quorum_disk", quorum_disk, ONE(quorum_disk),
-		IF(quorum_disk.device)},
-	[CONFIG_FENCING] = {"fencing", "fencing", fencing, ONE(fencing)},
-	[CONFIG_DEVICE] = {"device", "devices in fencing", device,
-		MANY(config, fencing.devices, fencing.n_devices, fence_device_config)},
-	[CONFIG_NODE] = {"node", "nodes", node, MANY(config, nodes, n_nodes, node_config)},
-	[CONFIG_LEVEL] = {"fence level", "fence of nodes", level,
-		MANY(node_config, fence, n_fence_levels, fence_level_config)},
-	[CONFIG_GROUP] = {"group", "groups", group, MANY(config, groups, n_groups, group_config)},
-	[CONFIG_RESOURCE] = {"resource", "resources", resource,
-		MANY(config, resources, n_resources, resource_config)},
-	[CONFIG_EXCLUSION] = {"exclusion", "exclusions", exclusion,
-		MANY(config, exclusions, n_exclusions, exclusion_config)},
-	[CONFIG_MONITOR] = {"monitor", "monitors", monitor,
-		MANY(config, monitors, n_monitors, monitor_config)},
-	[CONFIG_STORAGE] = {"storage", "storage", storage, ONE(storage), IF(storage.volume_group)},
-	[CONFIG_OWN_SITE] = {"site", "site", own_site, ONE(site), IF(site.address)},
-	[CONFIG_MANAGED] = {"managed", "managed", managed, ONE(managed), IF(managed.uuid)},
-	[CONFIG_VOLUME] = {"volume", "volumes", volume,
-		MANY(config, volumes, n_volumes, volume_config)},
-	[CONFIG_SITE] = {"site", "sites", site, MANY(config, sites, n_sites, site_config)},
-	[CONFIG_PAIR] = {"pair", "pairs", pair, MANY(config, pairs, n_pairs, pair_config)},
-	[CONFIG_ACCOUNT] = {"account", "accounts", account,
-		MANY(config, accounts, n_accounts, account_config)},
-};
 /* clang-format on */
+
+const struct config_key *const config_section_keys[CONFIG_SECTION_COUNT_] = {
+	[CONFIG_FILE] = file,
+	[CONFIG_CLUSTER] = cluster,
+	[CONFIG_AGENT] = agent,
+	[CONFIG_WATCHDOG] = watchdog,
+	[CONFIG_QUORUM_DISK] = quorum_disk,
+	[CONFIG_FENCING] = fencing,
+	[CONFIG_DEVICE] = device,
+	[CONFIG_NODE] = node,
+	[CONFIG_LEVEL] = level,
+	[CONFIG_GROUP] = group,
+	[CONFIG_RESOURCE] = resource,
+	[CONFIG_EXCLUSION] = exclusion,
+	[CONFIG_MONITOR] = monitor,
+	[CONFIG_STORAGE] = storage,
+	[CONFIG_OWN_SITE] = own_site,
+	[CONFIG_MANAGED] = managed,
+	[CONFIG_VOLUME] = volume,
+	[CONFIG_SITE] = site,
+	[CONFIG_PAIR] = pair,
+	[CONFIG_ACCOUNT] = account,
+};

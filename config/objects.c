@@ -1,29 +1,90 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The objects of a configuration and their keys, as the tables of keys.c describe them. */
+/* Where the objects of each section of the file lie in struct config. */
 #include "config/internal.h"
-#include "include/resource.h"
 
-#include <assert.h>
+#include "include/config.h"
+
 #include <errno.h>
 #include <string.h>
 
+static const struct {
+	const char *word;
+	size_t array, size, count, line; /* size 0: there is one, whose keys are in struct config */
+	uint8_t width;			 /* of the count, in bytes */
+	size_t there; /* a path that is set if there is one; 0: there always is */
+} layouts[CONFIG_SECTION_COUNT_] = {
+#define ONE(w) .word = (w)
+#define LIST(w, in, list, n, type)                                                    \
+	.word = (w), .array = offsetof(struct in, list), .size = sizeof(struct type), \
+	.count = offsetof(struct in, n), .width = sizeof(((struct in *)NULL)->n),     \
+	.line = offsetof(struct type, line)
+	[CONFIG_FILE] = {ONE("the configuration")},
+	[CONFIG_CLUSTER] = {ONE("cluster")},
+	[CONFIG_AGENT] = {ONE("agent")},
+	[CONFIG_WATCHDOG] = {ONE("watchdog"), .line = offsetof(struct config, watchdog.line)},
+	[CONFIG_QUORUM_DISK] = {ONE("quorum_disk"),
+				.there = offsetof(struct config, quorum_disk.device),
+				.line = offsetof(struct config, quorum_disk.line)},
+	[CONFIG_FENCING] = {ONE("fencing"), .line = offsetof(struct config, fencing.line)},
+	[CONFIG_DEVICE] = {LIST("device", config, fencing.devices, fencing.n_devices,
+				fence_device_config)},
+	[CONFIG_NODE] = {LIST("node", config, nodes, n_nodes, node_config)},
+	[CONFIG_LEVEL] = {LIST("fence level", node_config, fence, n_fence_levels,
+			       fence_level_config)},
+	[CONFIG_GROUP] = {LIST("group", config, groups, n_groups, group_config)},
+	[CONFIG_RESOURCE] = {LIST("resource", config, resources, n_resources, resource_config)},
+	[CONFIG_EXCLUSION] = {LIST("exclusion", config, exclusions, n_exclusions,
+				   exclusion_config)},
+	[CONFIG_MONITOR] = {LIST("monitor", config, monitors, n_monitors, monitor_config)},
+	[CONFIG_STORAGE] = {ONE("storage"), .there = offsetof(struct config, storage.volume_group),
+			    .line = offsetof(struct config, storage.line)},
+	[CONFIG_OWN_SITE] = {ONE("site"), .there = offsetof(struct config, site.address),
+			     .line = offsetof(struct config, site.line)},
+	[CONFIG_MANAGED] = {ONE("managed"), .there = offsetof(struct config, managed.uuid),
+			    .line = offsetof(struct config, managed.line)},
+	[CONFIG_VOLUME] = {LIST("volume", config, volumes, n_volumes, volume_config)},
+	[CONFIG_SITE] = {LIST("site", config, sites, n_sites, site_config)},
+	[CONFIG_PAIR] = {LIST("pair", config, pairs, n_pairs, pair_config)},
+	[CONFIG_ACCOUNT] = {LIST("account", config, accounts, n_accounts, account_config)},
+};
+
+void config_store_number(void *field, uint8_t width, uint64_t v)
+{
+	if (width == 1)
+		*(uint8_t *)field = (uint8_t)v;
+	else if (width == 2)
+		*(uint16_t *)field = (uint16_t)v;
+	else if (width == 4)
+		*(uint32_t *)field = (uint32_t)v;
+	else
+		*(uint64_t *)field = v;
+}
+
+uint64_t config_load_number(const void *field, uint8_t width)
+{
+	return width == 1   ? *(const uint8_t *)field
+	       : width == 2 ? *(const uint16_t *)field
+	       : width == 4 ? *(const uint32_t *)field
+			    : *(const uint64_t *)field;
+}
+
 const char *config_section_to_string(enum config_section section)
 {
-	return config_sections[section].word;
+	return layouts[section].word;
 }
 
 bool config_section_is_list(enum config_section section)
 {
-	return config_sections[section].size > 0;
+	return layouts[section].size > 0;
 }
 
 static size_t count(const void *within, enum config_section section)
 {
-	size_t there = config_sections[section].there;
+	size_t there = layouts[section].there;
 
 	if (config_section_is_list(section))
-		return config_load_number((const char *)within + config_sections[section].count,
-					  config_sections[section].width);
+		return config_load_number((const char *)within + layouts[section].count,
+					  layouts[section].width);
 	return !there || *(char *const *)((const char *)within + there);
 }
 
@@ -31,9 +92,8 @@ void *config_object(const void *within, enum config_section section, size_t i)
 {
 	char *at = (char *)(uintptr_t)within; /* who has it const does not write */
 
-	return i < count(within, section)
-		       ? at + config_sections[section].array + i * config_sections[section].size
-		       : NULL;
+	return i < count(within, section) ? at + layouts[section].array + i * layouts[section].size
+					  : NULL;
 }
 
 void *config_object_add(void *within, enum config_section section)
@@ -42,22 +102,20 @@ void *config_object_add(void *within, enum config_section section)
 
 	if (!config_section_is_list(section))
 		return within;
-	config_store_number((char *)within + config_sections[section].count,
-			    config_sections[section].width, n + 1);
+	config_store_number((char *)within + layouts[section].count, layouts[section].width, n + 1);
 	return config_object(within, section, n);
 }
 
 void config_set_line(enum config_section section, void *object, unsigned int line)
 {
-	if (config_sections[section].line)
-		*(unsigned int *)((char *)object + config_sections[section].line) = line;
+	if (layouts[section].line)
+		*(unsigned int *)((char *)object + layouts[section].line) = line;
 }
 
 unsigned int config_line(enum config_section section, const void *object)
 {
-	return config_sections[section].line
-		       ? *(const unsigned int *)((const char *)object +
-						 config_sections[section].line)
+	return layouts[section].line
+		       ? *(const unsigned int *)((const char *)object + layouts[section].line)
 		       : 0;
 }
 
@@ -77,139 +135,6 @@ int config_find(const struct config *config, enum config_section section, const 
 
 	return section == CONFIG_NODE && i >= 0 && config->nodes[i].removed ? -ENOENT : i;
 }
-
-/* ---- keys: those of a section, and those of a type ---- */
-
-static const struct config_key *keys_of_type(enum config_section section, const void *object)
-{
-	const struct resource_config *resource = object;
-
-	if (section == CONFIG_MONITOR)
-		return config_monitor_types[((const struct monitor_config *)object)->type].keys;
-	return section == CONFIG_RESOURCE && resource->type ? resource->type->keys : NULL;
-}
-
-const struct config_key *config_key_next(enum config_section section, const void *object,
-					 const struct config_key *key)
-{
-	const struct config_key *common = config_sections[section].keys, *end = common;
-
-	key = key ? key + 1 : common;
-	if (key->name)
-		return key;
-	while (end->name)
-		end++;
-	key = key == end ? keys_of_type(section, object) : NULL; /* those of its type come last */
-	return key && key->name ? key : NULL;
-}
-
-const struct config_key *config_key_find(enum config_section section, const void *object,
-					 const char *name)
-{
-	const struct config_key *key = NULL;
-
-	while ((key = config_key_next(section, object, key)))
-		if (strcmp(key->name, name) == 0)
-			return key;
-	return NULL;
-}
-
-void *config_field(const struct config_key *key, void *object)
-{
-	return (char *)(key->own ? ((struct resource_config *)object)->own : object) + key->offset;
-}
-
-const char *config_text_of(const struct resource_config *r, const char *name)
-{
-	const struct config_key *key = config_key_find(CONFIG_RESOURCE, r, name);
-
-	return key ? *(char **)config_field(key, (void *)(uintptr_t)r) : NULL;
-}
-
-struct config_slot config_slot(const struct config *config, enum config_section section,
-			       const struct config_key *key, const void *object)
-{
-	void *at = (void *)(uintptr_t)object; /* slots are for reading and for writing */
-
-	return (struct config_slot){.config = config,
-				    .section = section,
-				    .key = key,
-				    .object = at,
-				    .field = config_field(key, at)};
-}
-
-unsigned int config_key_line(const struct config *config, const char *name)
-{
-	const struct config_key *key = config_key_find(CONFIG_CLUSTER, config, name);
-	ptrdiff_t i = key - config_sections[CONFIG_CLUSTER].keys;
-
-	assert(key && i < CONFIG_CLUSTER_KEYS_MAX);
-	return config->key_line[i];
-}
-
-/* ---- the key `type` ---- */
-
-/* NULL: there are fewer. */
-static const char *type_name(enum config_section section, size_t i)
-{
-	if (section == CONFIG_MONITOR)
-		return config_monitor_types[i].name;
-	return resource_types[i] ? resource_types[i]->name : NULL;
-}
-
-static int refuse_type(struct config_why *why, enum config_section section)
-{
-	char list[sizeof why->text - 32] = "";
-	int n = 0;
-
-	for (size_t i = 0; type_name(section, i) && n < (int)sizeof list; i++)
-		n += snprintf(list + n, sizeof list - (size_t)n, "%s\"%s\"", n ? ", " : "",
-			      type_name(section, i));
-	return config_why_set(why, "must be one of %s", list);
-}
-
-static int parse_resource_type(const struct config_slot *slot, const char *text,
-			       struct config_why *why)
-{
-	struct resource_config *resource = slot->object;
-
-	for (size_t i = 0; resource_types[i]; i++) {
-		if (strcmp(resource_types[i]->name, text) != 0)
-			continue;
-		resource->own = calloc(1, resource_types[i]->own_size);
-		if (!resource->own)
-			return -ENOMEM;
-		resource->type = resource_types[i];
-		resource->fip = resource->type->address ? resource->own : NULL;
-		return 0;
-	}
-	return refuse_type(why, CONFIG_RESOURCE);
-}
-
-static void print_resource_type(struct config_slot *slot)
-{
-	config_put_text(slot, ((const struct resource_config *)slot->object)->type->name);
-}
-
-static int parse_monitor_type(const struct config_slot *slot, const char *text,
-			      struct config_why *why)
-{
-	for (enum monitor_type i = 0; i < MONITOR_TYPE_COUNT_; i++)
-		if (strcmp(config_monitor_types[i].name, text) == 0) {
-			*(enum monitor_type *)slot->field = i;
-			return 0;
-		}
-	return refuse_type(why, CONFIG_MONITOR);
-}
-
-static void print_monitor_type(struct config_slot *slot)
-{
-	config_put_text(slot, config_monitor_type_to_string(*(enum monitor_type *)slot->field));
-}
-
-TYPE(resource, STRING("a word in quotes"), .parse = parse_resource_type,
-     .print = print_resource_type);
-TYPE(monitor, STRING("a word in quotes"), .parse = parse_monitor_type, .print = print_monitor_type);
 
 /* ---- nodes that were removed, and others ---- */
 

@@ -51,19 +51,24 @@ static void read_value(struct parser *parser, const struct object *object,
 	config_read_value(&slot, object->label, setting, parser->report);
 }
 
+static void read_default(struct parser *parser, const struct object *object,
+			 const struct config_key *key)
+{
+	struct config_slot slot = config_slot(parser->config, object->section, key, object->into);
+
+	config_read_default(&slot, parser->report);
+}
+
 /* What the object does not say: defaults, and keys that it must have. */
 static void complete(struct parser *parser, const struct object *object)
 {
 	const struct config_key *key = NULL;
 
 	while ((key = config_key_next(object->section, object->into, key))) {
-		struct config_slot slot =
-			config_slot(parser->config, object->section, key, object->into);
-
 		if (member_of(object, key->name))
 			continue;
 		if (key->fallback)
-			config_read_default(&slot, parser->report);
+			read_default(parser, object, key);
 		else if (key->required && object->setting)
 			config_report_error(parser->report, line_of(object->setting),
 					    "%s: key \"%s\" is missing (%s)", object->label,
@@ -116,7 +121,7 @@ static void read_keys(struct parser *parser, const struct object *object)
 		else if (key->type && strcmp(name, "type") != 0)
 			read_value(parser, object, key, setting);
 		if (key && object->section == CONFIG_CLUSTER)
-			parser->config->key_line[key - config_sections[CONFIG_CLUSTER].keys] =
+			parser->config->key_line[key - config_section_keys[CONFIG_CLUSTER]] =
 				line_of(setting);
 	}
 	complete(parser, object);
@@ -182,7 +187,7 @@ static void add_object(struct parser *parser, const struct object *parent,
 	}
 	place_object(parser, object, parent, i);
 	parser->n++;
-	for (key = config_sections[object->section].keys; key->name; key++)
+	for (key = config_section_keys[object->section]; key->name; key++)
 		if (!key->type)
 			find_objects(parser, object, key);
 }

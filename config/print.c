@@ -91,7 +91,7 @@ static void print_objects(const struct config_printer *p, const struct config_ke
 	for (size_t i = 1; object; i++) {
 		(void)fprintf(p->out, "%.*s{\n", list ? depth + 1 : 0, TABS);
 		print_keys(p, key->section, object, depth + list + 1);
-		for (const struct config_key *inner = config_sections[key->section].keys;
+		for (const struct config_key *inner = config_section_keys[key->section];
 		     inner->name; inner++)
 			if (!inner->type)
 				print_objects(p, inner, object, depth + list + 1);
@@ -117,7 +117,7 @@ char *config_print_by(struct config_printer *p, enum config_section section, con
 	if (p->managed)
 		(void)fputs(CONFIG_MANAGED_HEAD, p->out);
 	print_keys(p, section, object, 0);
-	for (const struct config_key *key = config_sections[CONFIG_FILE].keys;
+	for (const struct config_key *key = config_section_keys[CONFIG_FILE];
 	     section == CONFIG_FILE && key->name; key++)
 		if (!p->managed || key->section >= CONFIG_MANAGED)
 			print_objects(p, key, p->config, 0);

@@ -8,6 +8,50 @@
 #define NAME_LEN_MAX  63
 #define VALUE_LEN_MAX 1023
 
+/* A part of a name of a parameter tells that its value is a secret; the end of one that it is only
+ * where to find it. */
+bool config_names_secret(const char *name, size_t n)
+{
+	static const char *const parts[] = {"passw",	 "passphrase", "passcode", "secret",
+					    "community", "token",      "apikey",   "credential"};
+	static const char *const ends[] = {"_key", "-key", "_kg", "-kg", "k_g"};
+	static const char *const files[] = {"_file", "_script", "_path",
+					    "-file", "-script", "-path"};
+	char text[CONFIG_TEXT_MAX + 1]; /* also of a whole line */
+
+	(void)snprintf(text, sizeof text, "%.*s", (int)(n < sizeof text ? n : sizeof text - 1),
+		       name);
+	n = strlen(text);
+	for (size_t i = 0; i < sizeof files / sizeof *files; i++)
+		if (n > strlen(files[i]) && strcasecmp(text + n - strlen(files[i]), files[i]) == 0)
+			return false;
+	for (size_t i = 0; i < sizeof ends / sizeof *ends; i++)
+		if (n >= strlen(ends[i]) && strcasecmp(text + n - strlen(ends[i]), ends[i]) == 0)
+			return true;
+	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+		if (strcasestr(text, parts[i]))
+			return true;
+	return false;
+}
+
+bool config_secret_within(const char *text)
+{
+	static const char name_chars[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+					 "0123456789_-";
+	const char *url = strstr(text, "://");
+
+	for (const char *s = text; (s = strchr(s, '=')); s++) {
+		size_t n = 0;
+
+		while (s - n > text && strchr(name_chars, s[-(ptrdiff_t)n - 1]))
+			n++;
+		if (n > 0 && s[1] && config_names_secret(s - n, n))
+			return true;
+	}
+	/* user:password@host */
+	return url && memchr(url + 3, '@', strcspn(url + 3, "/"));
+}
+
 /* Of fence agents, which have parameters of ours too and take less. */
 static bool is_fence(const struct config_slot *slot)
 {

@@ -113,9 +113,16 @@ static bool place_next(const struct config *config, uint16_t group, struct seque
 	return false;
 }
 
-static int compare_deps(const void *a, const void *b)
+static void sort_deps(struct resource_config *resource)
 {
-	return *(const uint16_t *)a - *(const uint16_t *)b;
+	for (uint8_t i = 1; i < resource->n_deps; i++) {
+		uint16_t moving = resource->deps[i];
+		uint8_t to = i;
+
+		for (; to > 0 && resource->deps[to - 1] > moving; to--)
+			resource->deps[to] = resource->deps[to - 1];
+		resource->deps[to] = moving;
+	}
 }
 
 void config_sort_resources(struct config *config, struct config_report *report)
@@ -138,7 +145,7 @@ void config_sort_resources(struct config *config, struct config_report *report)
 		sorted[i] = config->resources[sequence.old[i]];
 		for (uint8_t k = 0; k < sorted[i].n_deps; k++)
 			sorted[i].deps[k] = sequence.new[sorted[i].deps[k]];
-		qsort(sorted[i].deps, sorted[i].n_deps, sizeof *sorted->deps, compare_deps);
+		sort_deps(&sorted[i]);
 	}
 	memcpy(config->resources, sorted, sequence.n * sizeof *sorted);
 }
@@ -149,7 +156,7 @@ void config_sort_resources(struct config *config, struct config_report *report)
  * File systems that are mounted in one another, and programs that lie on one. What is around has to
  * be there first, and to go last: else the inner one is hidden, and data land on the wrong disk.
  * Within a group the paths tell that order; between groups it has to be configured
- * (check.c, rule G31).
+ * (check_mounts.c, rule G31).
  */
 
 void config_free_mounts(struct config_mounts **m)
@@ -159,9 +166,16 @@ void config_free_mounts(struct config_mounts **m)
 	free(*m);
 }
 
+static const char *text_of(const struct resource_config *r, const char *name)
+{
+	const struct config_key *key = config_key_find(CONFIG_RESOURCE, r, name);
+
+	return key ? *(char **)config_field(key, (void *)(uintptr_t)r) : NULL;
+}
+
 const char *config_mount_point(const struct resource_config *resource)
 {
-	return config_text_of(resource, "mount_point");
+	return text_of(resource, "mount_point");
 }
 
 /* "srv-my\x2ddb.mount" is mounted on /srv/my-db. Allocated; NULL: it is another unit. */
@@ -191,8 +205,7 @@ struct config_mounts *config_find_mounts(const struct config *config)
 
 	for (uint16_t i = 0; m && i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
-		const char *point = config_text_of(r, "mount_point"),
-			   *unit = config_text_of(r, "unit");
+		const char *point = text_of(r, "mount_point"), *unit = text_of(r, "unit");
 
 		m->path[i] = point ? strdup(point) : unit ? path_of_unit(unit) : NULL;
 	}
@@ -204,6 +217,14 @@ bool config_is_inside(const char *path, const char *outer)
 	size_t n = strcmp(outer, "/") == 0 ? 0 : strlen(outer);
 
 	return strncmp(path, outer, n) == 0 && path[n] == '/' && path[n + 1];
+}
+
+static bool depends_on(const struct resource_config *r, uint16_t other)
+{
+	for (uint8_t k = 0; k < r->n_deps; k++)
+		if (r->deps[k] == other)
+			return true;
+	return false;
 }
 
 /* The innermost mount of its group in which `path` lies; UINT16_MAX: none. */

@@ -223,26 +223,6 @@ static int parse_disk_id(const struct config_slot *slot, const char *text, struc
 
 /* ---- numbers ---- */
 
-void config_store_number(void *field, uint8_t width, uint64_t v)
-{
-	if (width == 1)
-		*(uint8_t *)field = (uint8_t)v;
-	else if (width == 2)
-		*(uint16_t *)field = (uint16_t)v;
-	else if (width == 4)
-		*(uint32_t *)field = (uint32_t)v;
-	else
-		*(uint64_t *)field = v;
-}
-
-uint64_t config_load_number(const void *field, uint8_t width)
-{
-	return width == 1   ? *(const uint8_t *)field
-	       : width == 2 ? *(const uint16_t *)field
-	       : width == 4 ? *(const uint32_t *)field
-			    : *(const uint64_t *)field;
-}
-
 static void store(const struct config_slot *slot, uint64_t v)
 {
 	config_store_number(slot->field, slot->key->type->width, v);

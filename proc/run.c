@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* A tool of the system, found by PATH and run to its end. Tests of its callers replace this file. */
+/* A tool of the system, found by PATH and run to its end. Tests of callers replace this file. */
 #include "include/proc.h"
 
 #include <errno.h>

@@ -108,7 +108,7 @@ TEST(derive_always_fits)
 		memset(&report, 0, sizeof report);
 		config_check_timing(config, &report);
 		assert_int_equal(report.n, 0);
-		for (key = config_sections[CONFIG_CLUSTER].keys; key->name; key++) {
+		for (key = config_section_keys[CONFIG_CLUSTER]; key->name; key++) {
 			const uint64_t *v = (const void *)((char *)config + key->offset);
 
 			if (key->type != &config_type_duration)

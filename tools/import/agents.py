@@ -49,7 +49,7 @@ def seconds(text):
 
 
 def is_secret(name):
-    """As the configuration judges it (config/read.c)."""
+    """As the configuration judges it (config/secret.c)."""
     name = name.lower()
     if name.endswith(('_file', '_script', '_path', '-file', '-script', '-path')):
         return False

@@ -1,0 +1,126 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* What replicated volumes need of the rest of the file (docs/volumes.md). */
+#include "config/internal.h"
+#include "include/volume.h"
+
+#include <string.h>
+
+/* What no two of them may have. */
+static void check_ids(const struct config *config, const struct volume_config *volume,
+		      struct config_report *report)
+{
+	if (volume->id > config->managed.last_id)
+		config_error(report, CONFIG_VOLUME, volume, "id is above last_id in managed");
+	for (const struct volume_config *other = config->volumes; other < volume; other++)
+		if (other->id % VOLUME_PORTS == volume->id % VOLUME_PORTS)
+			config_error(report, CONFIG_VOLUME, volume,
+				     "id has the same TCP port as that of volume \"%s\"",
+				     other->name);
+}
+
+static void check_storage(const struct config *config, const struct volume_config *volume,
+			  struct config_report *report)
+{
+	const struct storage_config *storage = &config->storage;
+
+	if (!storage->volume_group)
+		config_error(report, CONFIG_VOLUME, volume,
+			     "needs a volume group of LVM on its nodes. Set storage = { "
+			     "volume_group = \"vg0\"; };");
+	else if (volume->thin && !storage->thin_pool)
+		config_error(report, CONFIG_VOLUME, volume,
+			     "needs a thin pool. Set thin_pool in storage");
+}
+
+static void check_pair(const struct config *config, const struct pair_config *pair,
+		       struct config_report *report)
+{
+	int volume = config_find(config, CONFIG_VOLUME, pair->name);
+
+	if (volume < 0)
+		config_error(report, CONFIG_PAIR, pair, "there is no such volume");
+	else if (config->volumes[volume].back &&
+		 strcmp(config->volumes[volume].back, VOLUME_BACK_NOW) != 0)
+		config_error(
+			report, CONFIG_PAIR, pair,
+			"volume \"%s\" gets the data of snapshot \"%s\" first. Start its group, "
+			"and wait for that",
+			pair->name, config->volumes[volume].back);
+	if (pair->site[0] && config_find(config, CONFIG_SITE, pair->site) < 0)
+		config_error(report, CONFIG_PAIR, pair, "there is no site \"%s\"", pair->site);
+}
+
+/* Rule U11: the row that says which copy is complete must be one. */
+static void check_quorum(const struct config *config, struct config_report *report)
+{
+	if (config_has_arbiter(config) && config_core_volumes(config))
+		config_report_error(
+			report, config_key_line(config, "arbiter"),
+			"arbiter: with an arbiter alone, both nodes could change a %s while "
+			"they cannot reach each other. Use a quorum_disk, fencing, or a third node "
+			"(witness = true) instead",
+			config->n_volumes ? "volume" : "database");
+}
+
+/* Somewhere both its group and its data can be. */
+static void check_place(const struct config *config, const struct resource_config *r,
+			struct config_report *report)
+{
+	const struct group_config *group = &config->groups[r->group];
+	const struct volume_config *volume = &config->volumes[r->volume];
+	bool found = false;
+
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		found |= memchr(volume->nodes, group->nodes[i], volume->n_nodes) != NULL;
+	if (!found)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "no node of group \"%s\" has a copy of volume \"%s\"", group->name,
+			     volume->name);
+}
+
+/* A file system on a volume that nobody starts before it. */
+static void check_below(const struct config *config, uint16_t index, struct config_report *report)
+{
+	const struct resource_config *r = &config->resources[index], *below;
+	const struct volume_config *volume = config_volume_of(config, index);
+	uint16_t i = volume ? config_volume_resource(config, (uint8_t)(volume - config->volumes))
+			    : UINT16_MAX;
+
+	if (!volume || r->volume != UINT8_MAX || i == UINT16_MAX)
+		return;
+	below = &config->resources[i];
+	for (uint8_t k = 0; k < r->n_deps; k++)
+		if (r->deps[k] == i)
+			return;
+	if (below->group == r->group)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "it is on volume \"%s\", which must start first. Set depends = "
+			     "\"%s\"",
+			     volume->name, below->name);
+	else
+		config_error(report, CONFIG_RESOURCE, r,
+			     "it is on volume \"%s\". Add { name = \"%s-volume\"; type = "
+			     "\"volume\"; volume = \"%s\"; } to its group, and set depends = "
+			     "\"%s-volume\"",
+			     volume->name, r->name, volume->name, r->name);
+}
+
+void config_check_volumes(const struct config *config, struct config_report *report)
+{
+	for (uint8_t i = 0; i < config->n_volumes; i++) {
+		check_ids(config, &config->volumes[i], report);
+		check_storage(config, &config->volumes[i], report);
+	}
+	for (uint8_t i = 0; i < config->n_pairs; i++)
+		check_pair(config, &config->pairs[i], report);
+	if (config->storage.volume_group && config->storage.link > config->n_links)
+		config_report_error(report, config->storage.line,
+				    "storage: copy_link = %u, but nodes have %u links",
+				    config->storage.link, config->n_links);
+	check_quorum(config, report);
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		if (config->resources[i].volume != UINT8_MAX)
+			check_place(config, &config->resources[i], report);
+		check_below(config, i, report);
+	}
+}
