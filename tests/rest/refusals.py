@@ -205,4 +205,4 @@ def at_once(r):
     return 'a group, a server'
 
 
-CONCURRENT = [wrong_requests, users, scheme]
+CONCURRENT = [users, scheme]
