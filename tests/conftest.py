@@ -1,0 +1,26 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Hooks for all tests: skips by privilege, and the closing lines of a run."""
+import os
+
+import pytest
+
+from harness import environment
+
+os.umask(0o022)  # some tests run programs as other users, which must be able to read their files
+
+
+def pytest_collection_modifyitems(items):
+    for item in items:
+        for marker in ('root', 'netns'):
+            reason = item.get_closest_marker(marker) and environment.skip_reason(marker)
+            if reason:
+                item.add_marker(pytest.mark.skip(reason=reason))
+                break
+
+
+def pytest_unconfigure(config):
+    reporter = config.pluginmanager.get_plugin('terminalreporter')
+    if reporter and not hasattr(config, 'workerinput') and not config.option.collectonly:
+        def count(*outcomes):
+            return sum(len(reporter.stats.get(outcome, [])) for outcome in outcomes)
+        reporter.write_line(f'{count("passed")} passed, {count("failed", "error")} failed')

@@ -1,0 +1,34 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Runs CPU-bound programs without disturbing the clusters that other tests run meanwhile."""
+import contextlib
+import os
+import signal
+import subprocess
+
+
+def enter_idle_priority():
+    """Gives the calling process, which must lead its own session, the lowest CPU priority."""
+    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+    # With autogroups the scheduler divides the time between sessions first (sched(7)), so the
+    # policy of a process only counts within its session.
+    with contextlib.suppress(OSError), open('/proc/self/autogroup', 'w', encoding='ascii') as file:
+        file.write('19')
+
+
+def run_idle(command, **options):
+    """Runs `command` at idle priority and returns a subprocess.CompletedProcess.
+
+    Its `stdout` holds standard output and standard error as text. `options` are passed to
+    subprocess.Popen. If the test is interrupted, the command and its children are killed.
+    """
+    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, errors='replace',
+                          start_new_session=True, preexec_fn=enter_idle_priority,
+                          **options) as process:
+        try:
+            output, _ = process.communicate()
+        except BaseException:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
+            raise
+    return subprocess.CompletedProcess(command, process.returncode, output)
