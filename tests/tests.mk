@@ -32,13 +32,13 @@ check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 
 check-sim: $(B)/bin/holdfast-sim ## cluster simulation and its mutants
 	$(needs) check
-	$(Q)BUILD=$(B) CC=$(CC) tests/sim/run
+	$(call pytest,-n auto tests/sim)
 sim: $(B)/bin/holdfast-sim ## longer simulation: make sim RUNS=1000000 [SEED=1]
 	$(Q)$(B)/bin/holdfast-sim --runs $(or $(RUNS),100000) --seed $(or $(SEED),1)
 
 check-model: ## exhaust the Promela model with spin, and its mutants
 	$(needs) check
-	$(Q)BUILD=$(B) nice tests/model/run
+	$(call pytest,-n auto tests/model)
 
 # Fuzzing: tests/fuzz/fuzz_X.c has LLVMFuzzerTestOneInput; its corpus is tests/fuzz/corpus/X/.
 FUZZ_TARGETS := $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
@@ -47,10 +47,10 @@ $(B)/test/replay_%: $(B)/obj/tests/fuzz/fuzz_%.o $(B)/obj/tests/fuzz/replay.o $(
 	$(call link,$(EXPAT_LIBS) $(REST_LIBS) $(PQ_LIBS))
 check-fuzz: $(FUZZ_REPLAY) ## replay the fuzz corpora, and fuzz each target for a few seconds
 	$(needs) check
-	$(Q)BUILD=$(B) tests/fuzz/run replay $(FUZZ_REPLAY)
+	$(call pytest,-n auto tests/fuzz)
 fuzz: ## fuzz with libFuzzer: make fuzz [T=wire] [SECONDS=60]
 	$(needs) fuzz
-	$(Q)BUILD=$(B) tests/fuzz/run fuzz "$(or $(T),$(FUZZ_TARGETS))" $(or $(SECONDS),60)
+	$(Q)BUILD=$(B) tests/fuzz/libfuzzer "$(or $(T),$(FUZZ_TARGETS))" $(or $(SECONDS),60)
 
 check-net: $(PROGRAMS) $(UNIT_TESTS) ## floating IPs and heartbeats in network namespaces (root)
 	$(needs) check

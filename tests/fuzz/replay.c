@@ -3,8 +3,9 @@
  * Runs a fuzz target without libFuzzer: every file that is named, or lies in a folder that is
  * named, and then some mutations of each, always the same ones. Prints one line of figures.
  *
- *   replay_X [-m MUTATIONS] [-s SEED] [-c FILE] PATH...
+ *   replay_X [-f FIRST] [-m LAST] [-s SEED] [-c FILE] PATH...
  *
+ * Mutations are numbered from FIRST to LAST, both 0 by default; number 0 is the unchanged input.
  * An input that crashes or hangs is left in the -c FILE.
  */
 #include <dirent.h>
@@ -200,14 +201,15 @@ static void mutate(struct buffer *b)
 	}
 }
 
-static void run_mutations(const struct input *in, unsigned long count, uint64_t seed)
+static void run_mutations(const struct input *in, unsigned long first, unsigned long last,
+			  uint64_t seed)
 {
 	struct buffer b = {.size = in->n * 2 + 1024};
 
 	b.data = malloc(b.size);
 	if (!b.data)
 		abort();
-	for (current_mutation = 1; current_mutation <= count; current_mutation++) {
+	for (current_mutation = first; current_mutation <= last; current_mutation++) {
 		rng_state = seed + current_mutation * 0x2545f4914f6cdd1dULL + in->n;
 		b.n = in->n;
 		memcpy(b.data, in->data, in->n);
@@ -285,8 +287,9 @@ static int add_path(const char *path)
 	return S_ISDIR(st.st_mode) ? add_folder(path) : add_file(path);
 }
 
-static int run_all(const char *program, unsigned long mutations, uint64_t seed)
+static int run_all(const char *program, unsigned long first, unsigned long last, uint64_t seed)
 {
+	unsigned long first_mutation = first > 0 ? first : 1;
 	const char *name = strrchr(program, '/');
 	struct timespec start, end;
 
@@ -298,13 +301,14 @@ static int run_all(const char *program, unsigned long mutations, uint64_t seed)
 	(void)clock_gettime(CLOCK_MONOTONIC, &start);
 	for (size_t i = 0; i < n_inputs; i++) {
 		current_name = inputs[i].name;
-		run(inputs[i].data, inputs[i].n);
-		run_mutations(&inputs[i], mutations, seed);
+		if (first == 0)
+			run(inputs[i].data, inputs[i].n);
+		run_mutations(&inputs[i], first_mutation, last, seed);
 	}
 	(void)alarm(0);
 	(void)clock_gettime(CLOCK_MONOTONIC, &end);
 	(void)printf("fuzz replay %s: %zu inputs, %zu mutations, %.1f s\n", name, n_inputs,
-		     mutations * n_inputs,
+		     (last + 1 - first_mutation) * n_inputs,
 		     (double)(end.tv_sec - start.tv_sec) +
 			     (double)(end.tv_nsec - start.tv_nsec) / 1e9);
 	return 0;
@@ -312,21 +316,23 @@ static int run_all(const char *program, unsigned long mutations, uint64_t seed)
 
 int main(int argc, char **argv)
 {
-	unsigned long mutations = 0, seed = 1;
+	unsigned long first = 0, last = 0, seed = 1;
 	int c;
 
 	if (LLVMFuzzerInitialize)
 		(void)LLVMFuzzerInitialize(&argc, &argv);
-	while ((c = getopt(argc, argv, "m:s:c:")) >= 0) {
-		if (c == 'm') {
-			mutations = strtoul(optarg, NULL, 10);
+	while ((c = getopt(argc, argv, "f:m:s:c:")) >= 0) {
+		if (c == 'f') {
+			first = strtoul(optarg, NULL, 10);
+		} else if (c == 'm') {
+			last = strtoul(optarg, NULL, 10);
 		} else if (c == 's') {
 			seed = strtoul(optarg, NULL, 10);
 		} else if (c == 'c') {
 			crash_file = optarg;
 		} else {
 			(void)fprintf(stderr,
-				      "usage: %s [-m MUTATIONS] [-s SEED] [-c FILE] PATH...\n",
+				      "usage: %s [-f FIRST] [-m LAST] [-s SEED] [-c FILE] PATH...\n",
 				      argv[0]);
 			return 64;
 		}
@@ -335,7 +341,7 @@ int main(int argc, char **argv)
 		if (add_path(argv[i]) < 0)
 			return EXIT_FAILURE;
 	watch_for_crashes();
-	if (run_all(argv[0], mutations, seed) < 0)
+	if (run_all(argv[0], first, last, seed) < 0)
 		return EXIT_FAILURE;
 	for (size_t i = 0; i < n_inputs; i++) {
 		free(inputs[i].name);

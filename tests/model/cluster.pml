@@ -9,7 +9,7 @@
  * for as long as it likes (D2: unless a newer one is heard first). What a node wants as a view
  * (V1) is free, hence any view that V4 lets pass may be proposed and accepted at any time.
  *
- * -DMUTANT_X breaks one rule; tests/model/run expects that spin then finds two owners.
+ * -DMUTANT_X breaks one rule; test_model.py expects that spin then finds two owners.
  */
 #ifndef HOSTS
 #define HOSTS ALL /* mask: the other nodes are witnesses */

@@ -11,7 +11,7 @@
  * answers until it has been stopped or its node is off, lease or not. So no lease decides
  * anything here.
  *
- * -DMUTANT_X breaks one rule; tests/model/run expects that spin then finds a violation.
+ * -DMUTANT_X breaks one rule; test_model.py expects that spin then finds a violation.
  */
 /* Lives of each node: both begin with the first one, in view 1 of both; COLD: before it. */
 #ifndef LIVES0

@@ -14,7 +14,7 @@
  * that A's lease is over, then no lease of A that began before that view is valid in A's kernel,
  * then or later. Groups are not modelled: A is taken to answer whenever its kernel's lease is valid.
  *
- * -DMUTANT_X breaks one rule; tests/model/run expects that spin then finds two owners.
+ * -DMUTANT_X breaks one rule; test_model.py expects that spin then finds two owners.
  */
 #ifndef L
 #define L 2 /* lease, in ticks */

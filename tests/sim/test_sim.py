@@ -1,0 +1,103 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Simulator campaigns and the mutants that they must catch. See README.md."""
+import collections
+import os
+import shlex
+
+import pytest
+
+from harness import BIN, BUILD, TOP
+from harness.process import run_idle
+
+pytestmark = pytest.mark.compute
+
+SIMULATOR = os.path.relpath(os.path.join(BIN, 'holdfast-sim'), TOP)
+MUTANTS = 'tests/sim/mutants'
+
+# A campaign runs `runs` consecutive seeds, or as many as the environment variable `variable` says.
+# `make check` runs the first `quick` of them. The others are split into tests of `chunk` seeds.
+Campaign = collections.namedtuple('Campaign', 'options variable runs quick chunk')
+CAMPAIGNS = {
+    'mixed': Campaign('', 'RUNS', 8000, 200, 1000),
+    'kernel': Campaign('--kernel', 'KERNEL_RUNS', 1500, 50, 750),
+    'lull': Campaign('--lull', 'LULL_RUNS', 1500, 50, 750),
+    'lull-kernel': Campaign('--lull --kernel', 'LULL_RUNS', 1500, 50, 750),
+    'cuts': Campaign('--cuts', 'CUTS_RUNS', 1500, 100, 750),
+    'two': Campaign('--two', 'TWO_RUNS', 4000, 448, 2000),
+    'disk': Campaign('--disk', 'DISK_RUNS', 2000, 320, 1000),
+    'volumes': Campaign('--volumes', 'VOLUME_RUNS', 3000, 100, 1000),
+    'sites': Campaign('--sites', 'SITES_RUNS', 500, 20, 250),
+    'enabled': Campaign('--enabled', 'ENABLED_RUNS', 1000, 40, 1000),
+    'isolated': Campaign('--isolated', 'ISOLATED_RUNS', 1000, 40, 1000),
+    'everywhere': Campaign('--everywhere', 'EVERYWHERE_RUNS', 1000, 40, 1000),
+    'reach': Campaign('--reach', 'REACH_RUNS', 1000, 40, 1000),
+    'regroup': Campaign('--regroup', 'REGROUP_RUNS', 2000, 50, 1000),
+    'regroup-disk': Campaign('--regroup --disk', 'REGROUP_RUNS', 2000, 50, 1000),
+    'fence': Campaign('--fence', 'FENCE_RUNS', 500, 20, 250),
+}
+# The first seeds of these campaigns enumerate all sets of network cuts, so SEED does not move them.
+ENUMERATING = ('cuts', 'two', 'disk')
+
+# The mutants that `make check` runs: one for each main safety rule and each way of building one.
+QUICK_MUTANTS = (
+    '01-q1-no-wait', '05-quorum-off-by-one', '70-k4-from-receipt', '85-x7-failure-is-success',
+    '117-a5-answer-ignored', '141-b6-no-wait', '161-u4-not-durable', '180-z4-free-at-once',
+    '220-g42-without-a-lease',
+)
+
+
+def setting(variable, default):
+    return int(os.environ.get(variable) or default)
+
+
+def seed_ranges():
+    for name, campaign in CAMPAIGNS.items():
+        first = 1 if name in ENUMERATING else setting('SEED', 1)
+        end = first + setting(campaign.variable, campaign.runs)
+        starts = [first, *range(first + campaign.quick, end, campaign.chunk)]
+        for start, stop in zip(starts, [*starts[1:], end]):
+            yield pytest.param(campaign.options, start, stop - start,
+                               id=f'{name}-{start}-{stop - 1}',
+                               marks=[] if start == first else [pytest.mark.slow])
+
+
+def mutants():
+    names = sorted(name.removesuffix('.mutant') for name in os.listdir(os.path.join(TOP, MUTANTS))
+                   if name.endswith('.mutant'))
+    assert set(QUICK_MUTANTS) <= set(names)
+    return [pytest.param(name, marks=[] if name in QUICK_MUTANTS else [pytest.mark.slow])
+            for name in names]
+
+
+def run(*command):
+    """Returns the output of a command that must succeed."""
+    result = run_idle(command, cwd=TOP, env=dict(os.environ, BUILD=os.path.relpath(BUILD, TOP)))
+    if result.returncode != 0:
+        pytest.fail(f'{result.stdout}\nexit status {result.returncode}; to reproduce: '
+                    f'{shlex.join(command)}', pytrace=False)
+    print(result.stdout, end='')
+    return result.stdout
+
+
+def test_regression_seeds():
+    run(SIMULATOR, '--seeds', 'tests/sim/seeds/kept')
+
+
+@pytest.mark.parametrize('options, seed, runs', list(seed_ranges()))
+def test_campaign(options, seed, runs):
+    output = run(SIMULATOR, *options.split(), '--seed', str(seed), '--runs', str(runs),
+                 '--jobs', '1', '--verbose')
+    assert f'sim: {runs} schedules,' in output
+
+
+def test_memory_is_constant_while_membership_flaps():
+    run(SIMULATOR, '--flaps', str(setting('FLAPS', 10000)))
+
+
+def test_32_nodes_start_together():
+    run(SIMULATOR, '--crowd', '32')
+
+
+@pytest.mark.parametrize('name', mutants())
+def test_mutant_is_caught(name):
+    run('tests/sim/mutant', f'{MUTANTS}/{name}.mutant')
