@@ -331,9 +331,10 @@ int main(int argc, char **argv)
 		} else if (c == 'c') {
 			crash_file = optarg;
 		} else {
-			(void)fprintf(stderr,
-				      "usage: %s [-f FIRST] [-m LAST] [-s SEED] [-c FILE] PATH...\n",
-				      argv[0]);
+			(void)fprintf(
+				stderr,
+				"usage: %s [-f FIRST] [-m LAST] [-s SEED] [-c FILE] PATH...\n",
+				argv[0]);
 			return 64;
 		}
 	}

@@ -3,16 +3,17 @@
 import contextlib
 import os
 import shlex
+import subprocess
 
 import pytest
 
 from harness import BUILD, TOP
 from harness.process import run_idle
 
-pytestmark = pytest.mark.compute
-
 TARGETS = sorted(name[len('fuzz_'):-len('.c')] for name in os.listdir(os.path.dirname(__file__))
                  if name.startswith('fuzz_') and name.endswith('.c'))
+# These targets mostly wait, for timers and for direct I/O, so they are not `compute` tests.
+WAITING = ('rest_http', 'disk_ext')
 MUTATIONS = int(os.environ.get('MUTATIONS') or 2000)
 QUICK_MUTATIONS = 100  # `make check` runs these; the slow test continues the series
 
@@ -26,7 +27,9 @@ def mutation_ranges():
 
 
 @pytest.mark.parametrize('first, last', mutation_ranges())
-@pytest.mark.parametrize('target', TARGETS)
+@pytest.mark.parametrize('target', [
+    pytest.param(target, marks=[] if target in WAITING else [pytest.mark.compute])
+    for target in TARGETS])
 def test_replay(target, first, last):
     build = os.path.relpath(BUILD, TOP)
     crash = f'{build}/fuzz/crash-{target}-{first}'
@@ -37,7 +40,11 @@ def test_replay(target, first, last):
                f'tests/fuzz/corpus/{target}']
     # UBSan would otherwise report an error and continue.
     environment = dict(os.environ, UBSAN_OPTIONS='halt_on_error=1:print_stacktrace=1')
-    result = run_idle(command, cwd=TOP, env=environment)
+    if target in WAITING:
+        result = subprocess.run(command, cwd=TOP, env=environment, stdout=subprocess.PIPE,
+                                stderr=subprocess.STDOUT, text=True, errors='replace', check=False)
+    else:
+        result = run_idle(command, cwd=TOP, env=environment)
     if result.returncode != 0:
         pytest.fail(f'{result.stdout}\nexit status {result.returncode}; to reproduce: '
                     f'{shlex.join(command)}', pytrace=False)

@@ -15,6 +15,8 @@
 #include <assert.h>
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -283,28 +285,62 @@ static void answer_logins(void)
 	}
 }
 
-/* All threads but this one. */
+/* The stat file of a thread stays open, because opening it costs far more than reading it. */
+struct thread_stat {
+	pid_t tid; /* 0: no file is open */
+	int fd;
+};
+
+static bool thread_sleeps(struct thread_stat *file, pid_t tid)
+{
+	char text[128];
+	const char *name_end;
+	ssize_t n;
+
+	if (file->tid != tid) {
+		if (file->tid)
+			(void)close(file->fd);
+		(void)snprintf(text, sizeof text, "/proc/self/task/%d/stat", (int)tid);
+		file->fd = open(text, O_RDONLY | O_CLOEXEC);
+		file->tid = file->fd < 0 ? 0 : tid;
+		if (file->fd < 0)
+			return true; /* the thread has exited */
+	}
+	n = pread(file->fd, text, sizeof text, 0);
+	if (n <= 0) {
+		(void)close(file->fd);
+		file->tid = 0;
+		return false;
+	}
+	name_end = memrchr(text, ')', (size_t)n);
+	return name_end && name_end + 2 < text + n && name_end[2] == 'S';
+}
+
+/* Whether all threads except this one are blocked. */
 static bool others_sleep(void)
 {
-	DIR *tasks = opendir("/proc/self/task");
+	static struct thread_stat files[256];
+	static DIR *tasks;
 	const struct dirent *task;
-	bool sleep = true;
+	pid_t self = getpid();
+	size_t n = 0;
 
+	if (!tasks)
+		tasks = opendir("/proc/self/task");
 	assert(tasks);
+	rewinddir(tasks);
 	while ((task = readdir(tasks))) {
-		char path[300], state = 'S';
-		FILE *stat;
+		pid_t tid = (pid_t)strtol(task->d_name, NULL, 10);
 
-		(void)snprintf(path, sizeof path, "/proc/self/task/%s/stat", task->d_name);
-		stat = *task->d_name == '.' || atoi(task->d_name) == getpid() ? NULL
-									      : fopen(path, "re");
-		if (!stat)
+		if (tid == 0 || tid == self)
 			continue;
-		sleep &= fscanf(stat, "%*d (%*[^)]) %c", &state) == 1 && state == 'S';
-		(void)fclose(stat);
+		assert(n < sizeof files / sizeof *files);
+		if (!thread_sleeps(&files[n++], tid)) {
+			(void)sched_yield(); /* it may be waiting for this processor */
+			return false;
+		}
 	}
-	(void)closedir(tasks);
-	return sleep;
+	return true;
 }
 
 /* True: something has happened. */
@@ -376,6 +412,8 @@ static void expect_nothing_left(void)
 			left += gateway.streams[i].used;
 		gateway_leave();
 		assert(!ha_time_reached(end, clock_boot()));
+		if (left) /* a stream's thread may be waiting for a timer */
+			(void)usleep(2000);
 	} while (left);
 }
 
