@@ -62,9 +62,9 @@ $(B)/test/fence_pdu: $(B)/obj/tests/fence/fence_pdu.o
 $(B)/test/fence_ipmi_kernel.so: tests/fence/ipmi_kernel.c
 	$(call say,LD,$@)mkdir -p $(@D); $(CC) -std=gnu17 -O2 -Wall -Wextra -D_GNU_SOURCE -shared -fPIC -o $@ $<
 FENCE_TESTS := $(filter $(B)/bin/fence_%,$(PROGRAMS)) $(B)/test/fence_pdu $(B)/test/fence_ipmi_kernel.so
-check-fence: $(FENCE_TESTS) ## fence agents against real peers (root)
+check-fence: $(FENCE_TESTS) ## fence agents against real peers
 	$(needs) check
-	$(Q)BUILD=$(B) tests/fence/run
+	$(call pytest,-n 8 tests/fence)
 bench-fence: $(FENCE_TESTS) ## time to confirmed off beside fence_ipmilan and ipmitool
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/fence
@@ -86,7 +86,7 @@ bench-rest: $(PROGRAMS) $(B)/test/bench_least ## the REST gateway beside Node.js
 
 check-volume: $(PROGRAMS) ## replicated volumes on two nodes, against a stand-in for DRBD and LVM (root)
 	$(needs) check
-	$(Q)BUILD=$(B) tests/volume/run
+	$(call pytest,-n 4 tests/volume)
 
 check-e2e: $(PROGRAMS) $(B)/test/fence_pdu ## real agents in network namespaces (root)
 	$(needs) check

@@ -71,7 +71,8 @@ class Bmc:
         self.log = open(self.dir + '/log', 'w', encoding='utf-8')
         self.process = subprocess.Popen(
             ['ipmi_sim', '-n', '-c', self.dir + '/lan.conf', '-f', self.dir + '/bmc.emu', '-s', self.dir],
-            stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log)
+            stdin=subprocess.DEVNULL, stdout=self.log, stderr=self.log,
+            start_new_session=True)
         if not wait_for(self.answers):
             with open(self.dir + '/log', encoding='utf-8') as f:
                 said = f.read()
@@ -84,7 +85,8 @@ class Bmc:
         with socket.socket(family, socket.SOCK_DGRAM) as s:
             s.settimeout(0.2)
             try:
-                s.sendto(bytes.fromhex('0600ff06000011be8000000000'[:24]), (self.address, self.port))
+                s.connect((self.address, self.port))  # so that a closed port fails at once
+                s.send(bytes.fromhex('0600ff06000011be80000000'))
                 return bool(s.recv(100))
             except OSError:
                 return False
@@ -107,7 +109,10 @@ class Bmc:
         return self.lines('power')[0]
 
     def stop(self):
-        self.process.kill()
+        """Also ends a bmc-power that is still running. May be called again."""
+        if self.log.closed:
+            return
+        os.killpg(self.process.pid, signal.SIGKILL)
         self.process.wait()
         self.log.close()
         shutil.rmtree(self.dir)

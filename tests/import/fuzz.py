@@ -1,6 +1,9 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Damaged files for the import: each becomes a result, or is refused with its line. tests/import/fuzz.py [SECONDS [SEED]]"""
+"""Damaged files for the import: each becomes a result, or is refused with its line.
+
+Usage: tests/import/fuzz.py ROUNDS [FIRST_SEED]. It is a program of its own because it limits its
+memory and CPU time; test_import_golden.py runs it."""
 import glob
 import os
 import random
@@ -8,17 +11,16 @@ import re
 import resource
 import signal
 import sys
-import time
+import tempfile
 import traceback
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.dont_write_bytecode = True
 sys.path.insert(0, f'{TOP}/tools/import')
 import command  # noqa: E402
 from repair import settle  # noqa: E402
 from target import List, Refused, Writer  # noqa: E402
 
-LIMIT_S = 10
+LIMIT_S = 10  # CPU time of one round
 TOOL = os.path.join(TOP, os.environ.get('BUILD', 'build'), 'bin/holdfast-tool')
 WORDS = ['', '0', '-1', '99999999999999999999', 'INFINITY', '-INFINITY', 'true', 'a', 'b', '\u00e9' * 40, '%s', '../x', '10.0.0.1',
          '\u0663', 'x' * 300, '[', '*', '"', '{', '}', '# ', '!', ':', '::', '/0', '2030-01-01']
@@ -78,30 +80,30 @@ def seeds():
 
 
 def main():
-    seconds, seed = float((sys.argv + ['5'])[1]), int((sys.argv + ['', '1'])[2] or 1)
+    rounds, first = int(sys.argv[1]), int((sys.argv + ['1'])[2])
     resource.setrlimit(resource.RLIMIT_AS, (2 << 30, 2 << 30))
 
     def late(*_):
         raise TimeoutError(f'longer than {LIMIT_S} s')
-    signal.signal(signal.SIGALRM, late)
+    signal.signal(signal.SIGPROF, late)
     corpus = [[(os.path.basename(path), open(path, 'rb').read()) for path in paths] for paths in seeds()]
-    count, end = {'imported': 0, 'refused': 0}, time.monotonic() + seconds
-    while time.monotonic() < end:
+    count = {'imported': 0, 'refused': 0}
+    for seed in range(first, first + rounds):
         rng = random.Random(seed)
         files = [(name, mutate(data, rng) if rng.randrange(3) else data) for name, data in rng.choice(corpus)]
-        signal.alarm(LIMIT_S)
+        signal.setitimer(signal.ITIMER_PROF, LIMIT_S)
         try:
             count[convert(files, seed % 8 == 0)] += 1
         except Exception:  # noqa: BLE001 whatever it is, it is a fault
-            signal.alarm(0)
+            signal.setitimer(signal.ITIMER_PROF, 0)
             traceback.print_exc()
+            kept = tempfile.mkdtemp(prefix='import-fuzz-')
             for name, data in files:
-                with open(f'/tmp/import-fuzz-{name}', 'wb') as file:
+                with open(f'{kept}/{name}', 'wb') as file:
                     file.write(data)
-            print(f'import fuzz: FAILED with seed {seed}: /tmp/import-fuzz-{files[0][0]}')
+            print(f'import fuzz: FAILED with seed {seed}; the input is in {kept}')
             return 1
-        signal.alarm(0)
-        seed += 1
+        signal.setitimer(signal.ITIMER_PROF, 0)
     print(f'import fuzz: {count["imported"]} imported, {count["refused"]} refused')
     return 0
 

@@ -55,6 +55,7 @@ class Node:
         self.filters = {}  # the administrator's, in lvm.conf
         self.group_fails = False  # LVM cannot read or lock the volume group
         self.hangs = None  # a program that always does
+        self.hung = 0  # number of commands that have hung
         self.waits = None  # a program that goes on only when this is None again
         self.opened = set()  # logical volumes that somebody uses
         self.log = []
@@ -134,6 +135,7 @@ class Standin:
         self.folder, self.version, self.nine, self.loops = folder, version, version.startswith('9'), loops
         self.path = f'{folder}/standin'
         self.lock = threading.RLock()
+        self.closed = threading.Event()
         self.cuts = set()
         self.resync_s = 0.05
         self.stale_state = False
@@ -166,6 +168,7 @@ class Standin:
             node.netlink.close()
         self.server.shutdown(socket.SHUT_RDWR)  # else its thread would serve the next one that gets this descriptor
         self.server.close()
+        self.closed.set()
 
     def accept(self):
         with contextlib.suppress(OSError):
@@ -243,7 +246,9 @@ class Standin:
         node.log.append((tool, *argv))
         how = node.trouble[0] if node.trouble and node.trouble[1] == node.count else ''
         if how == 'hang' or tool == node.hangs or tool in ('lvs', 'vgs') and reads_what_hangs(node, argv):
-            time.sleep(1000)
+            node.hung += 1
+            self.closed.wait()
+            return 20, f'{tool}: the test has ended'
         while tool == node.waits:
             time.sleep(0.01)
         if how == 'fail':
@@ -549,14 +554,13 @@ class Standin:
         top = node.tops.get(words[-1] if what == 'info' else words[0])
         if not top:
             raise Refused(1, f'Device {words[0]} not found\nCommand failed.')
-        users = self.users(top['loop'])
         if what == 'remove':
-            if users or any(r.disk and getattr(r.disk, 'top', None) == words[0] for r in node.resources.values()):
+            if self.users(top['loop']) or any(r.disk and getattr(r.disk, 'top', None) == words[0] for r in node.resources.values()):
                 raise Refused(1, f'device-mapper: remove ioctl on {words[0]}  failed: Device or resource busy\nCommand failed.')
             self.close_lower(top)
             node.remove_top(words[0])
         elif what == 'info':
-            return f'{users}'
+            return str(self.users(top['loop']))
         elif what in ('suspend', 'resume'):
             top['suspended'] = what == 'suspend'
         elif what == 'wipe_table':

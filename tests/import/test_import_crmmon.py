@@ -1,16 +1,12 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What `holdfast beside` makes of the answers of crm_mon."""
-import os
-import sys
 import types
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.dont_write_bytecode = True
-sys.path.insert(0, f'{TOP}/tools/import')
-import crmmon  # noqa: E402
-import foresight  # noqa: E402
-import xmltree  # noqa: E402
+import pytest
+
+import crmmon
+import foresight
+import xmltree
 
 UP, DOWN = 'online="true" expected_up="true"', 'online="false" expected_up="true"'
 LEAVES, STANDBY = 'online="true" shutdown="true" expected_up="false"', 'online="true" standby="true" expected_up="true"'
@@ -54,32 +50,26 @@ def tell(answers):
     return [(before, after, reason.text, reason.ask) for (_, _, before, after), reason in zip(one.owners.changes, one.reasons)]
 
 
-def checks():
-    """Of operations, and of what cannot run."""
+@pytest.mark.parametrize('answers, changes', [pytest.param(*row, id=name) for name, *row in STORIES])
+def test_owner_changes(answers, changes):
+    assert tell(answers) == changes
+
+
+def test_problems():
+    """A resource without a recurring monitor, or one that cannot run on a node, is reported."""
     found = []
     for operations in ('', '<op name="monitor" interval="0"/>', '<op name="monitor" interval="0s"/>', '<op name="monitor" interval="10s"/>'):
         followed = groups(operations)
         found.append(list(followed.problems()))
     followed.poll.said.put((0, answer('a', UP, BROKEN)))
     followed.step()
-    return [*found, *followed.problems().values()]
+    assert found == [['db'], ['db'], ['db'], []]
+    assert list(followed.problems().values()) == ['it cannot run on b: not installed']
 
 
-def main():
-    failed = 0
-    for name, answers, good in [*STORIES, ('checks', None, [['db'], ['db'], ['db'], [], 'it cannot run on b: not installed'])]:
-        found = tell(answers) if answers else checks()
-        if found != good:
-            print(f'crm_mon: {name}: {found}, not {good}')
-            failed += 1
+def test_prediction_texts():
     words = [foresight.words(types.SimpleNamespace(made={'resources': [{'type': kind}]}), found, 'a') for kind, found in (
         ('fip', ('b', 0.4)), ('ocf', ('b', 0.4)), ('fip', ('a', 0)), ('fip', (None, None)), ('fip', None))]
-    if words != ['it would run on b after 400 ms', 'it would run on b after 400 ms and the time that its programs take', 'it would stay on a',
-                 'it would stop until an administrator acts', None]:
-        print(f'crm_mon: words: {words}')
-        failed += 1
-    print(f'crm_mon: {len(STORIES) + 2 - failed} passed, {failed} failed')
-    return failed > 0
-
-
-sys.exit(main())
+    assert words == ['it would run on b after 400 ms',
+                     'it would run on b after 400 ms and the time that its programs take',
+                     'it would stay on a', 'it would stop until an administrator acts', None]

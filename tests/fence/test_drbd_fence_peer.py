@@ -6,7 +6,10 @@ import subprocess
 import tempfile
 import time
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import pytest
+
+from harness import TOP
+
 HANDLER = f'{TOP}/resource/holdfast-fence-peer'
 PLAY = """#!/bin/sh
 # Each order has a file with what it says, and perhaps one with its exit status
@@ -77,7 +80,8 @@ def ask(files):
             time.sleep(0.02)
 
 
-def check():
-    for name, files, code, word in CASES:
-        found, said = ask(files)
-        assert (found, word in said) == (code, True), f'{name}: it answered {found} and said {said}'
+@pytest.mark.parametrize('files, code, word', [pytest.param(*row, id=name) for name, *row in CASES])
+def test_answer(files, code, word):
+    found, said = ask(files)
+    assert found == code, said
+    assert word in said

@@ -1,31 +1,19 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """clp.conf: nothing is dropped without a word, the result is accepted once it is completed by hand, and files that are none."""
-import os
 import re
 import subprocess
-import sys
-import tempfile
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+import pytest
+
+import clptree
+import clusterpro
+import oldcluster
+import repair
+from harness import BIN, TOP
+from target import List, Refused, Writer
+
 FOLDER = f'{TOP}/tests/golden/import'
-BIN = os.path.join(TOP, os.environ.get('BUILD', 'build'), 'bin')
-sys.dont_write_bytecode = True
-sys.path.insert(0, f'{TOP}/tools/import')
-import clptree  # noqa: E402
-import clusterpro  # noqa: E402
-import oldcluster  # noqa: E402
-import repair  # noqa: E402
-from target import List, Refused, Writer  # noqa: E402
-
 XML = '<?xml version="1.0" encoding="UTF-8"?>\n'
-failed = []
-
-
-def expect(good, what):
-    if not good:
-        failed.append(what)
-        print(f'import: clp.conf: {what}')
 
 
 def read(name):
@@ -42,40 +30,41 @@ def convert(data):
     return text, [f'{note[0]}:{note[1]}: {words(note)}' for note in found]
 
 
-def accepted():
+@pytest.mark.parametrize('name', ['two-servers', 'four-servers-euc', 'one-server', 'strange-sjis'])
+def test_result_is_accepted(name):
     """Also before people have completed it, and no risk is accepted for them."""
-    for name in ('two-servers', 'four-servers-euc', 'one-server', 'strange-sjis'):
-        text, _ = convert(read(f'{name}.conf'))
-        errors = [one for one in repair.judge(f'{BIN}/holdfast-tool', text) if one[1] == 'error']
-        expect(not errors and 'accept_split_brain_risk' not in text, f'{name}: it is refused: {errors}')
+    text, _ = convert(read(f'{name}.conf'))
+    errors = [one for one in repair.judge(f'{BIN}/holdfast-tool', text) if one[1] == 'error']
+    assert not errors and 'accept_split_brain_risk' not in text, f'{name}: it is refused: {errors}'
 
 
-def nothing_dropped():
+def test_nothing_dropped():
     """An element that nobody knows behind each start of an element."""
     text = read('two-servers.conf').decode()
     more, count = re.subn(r'<[^/?!][^>]*(?<!/)>', lambda m: m.group() + '<zzz/>', text)
     _, notes = convert(more.encode())
     listed = sum('zzz: not imported: ' in note for note in notes)
-    expect(count > 200 and listed == count, f'{listed} of {count} unknown elements are on the list')
+    assert count > 200 and listed == count, f'{listed} of {count} unknown elements are on the list'
 
 
-def unknown_file():
+def test_unknown_file():
     _, notes = convert((XML + '<root>\n<a b="1"><c/><c>2</c></a>\n<d name="x" id="y">\n<e>3</e>text</d>\n</root>\n').encode())
     for line in ('clp.conf:3: a/@b: not imported: ', 'clp.conf:3: a/c: not imported: ', 'clp.conf:4: d@x: not imported: ',
                  'clp.conf:4: d@x/@id: not imported: ', 'clp.conf:5: d@x/e: not imported: '):
-        expect(any(note.startswith(line) for note in notes), f'not on the list: {line}')
-    expect(len(notes) == 6, f'{len(notes)} notes instead of 6')
+        assert any(note.startswith(line) for note in notes), f'not on the list: {line}'
+    assert len(notes) == 6, f'{len(notes)} notes instead of 6'
 
 
-def no_secrets():
+def test_no_secrets():
     text, notes = convert(read('two-servers.conf'))
     for secret in ('8f3a99aa77', 'c0ffee77'):
-        expect(secret.encode() in read('two-servers.conf') and secret not in text + ''.join(notes), 'a password is shown')
+        assert secret.encode() in read('two-servers.conf') and secret not in text + ''.join(notes), \
+            'a password is shown'
 
 
-def wide():
+def test_utf_16():
     text, _ = convert('\ufeff<root><cluster><name>sixteen</name></cluster></root>'.encode('utf-16-le'))
-    expect('name = "sixteen";' in text, 'UTF-16')
+    assert 'name = "sixteen";' in text, 'UTF-16'
 
 
 BAD = [
@@ -100,31 +89,29 @@ BAD = [
 ]
 
 
-def bad_files():
-    for data, text, line in BAD:
-        try:
-            clptree.parse(data if isinstance(data, bytes) else data.encode())
-            expect(False, f'not refused: {text}')
-        except Refused as error:
-            expect(text in error.text and error.line == line, f'line {error.line}: {error.text}, not line {line}: {text}')
+@pytest.mark.parametrize('data, text, line', BAD, ids=[text for _, text, _ in BAD])
+def test_bad_file(data, text, line):
+    with pytest.raises(Refused) as refusal:
+        clptree.parse(data if isinstance(data, bytes) else data.encode())
+    assert text in refusal.value.text
+    assert refusal.value.line == line
 
 
-def program():
+def test_exit_status(tmp_path):
     def run(file, output=None):
         return subprocess.run([f'{BIN}/holdfast-import', *(['--output', output] if output else []), '--', file], cwd=FOLDER,
                               capture_output=True, check=False).returncode
-    with tempfile.TemporaryDirectory() as folder:
-        path = f'{folder}/new'
-        rows = [(run('one-server.conf', path), 0, 'a new file'), (run('two-servers.conf', path), 73, 'a file that exists')]
-        with open(path, encoding='utf-8') as file:
-            expect('groups = (' in file.read(), 'the file has no groups')
-        rows += [(run(path), 2, 'one of ours'), (run(f'{TOP}/Makefile'), 2, 'not XML'), (run('nothing'), 66, 'no file'),
-                 (run(folder), 66, 'a folder'), (run('two-servers.conf'), 1, 'work by hand'), (run('one-server.conf', '/nowhere/x'), 73, 'a folder that is not there')]
+    path = f'{tmp_path}/new'
+    rows = [(run('one-server.conf', path), 0, 'a new file'), (run('two-servers.conf', path), 73, 'a file that exists')]
+    with open(path, encoding='utf-8') as file:
+        assert 'groups = (' in file.read(), 'the file has no groups'
+    rows += [(run(path), 2, 'one of ours'), (run(f'{TOP}/Makefile'), 2, 'not XML'), (run('nothing'), 66, 'no file'),
+             (run(tmp_path), 66, 'a folder'), (run('two-servers.conf'), 1, 'work by hand'), (run('one-server.conf', '/nowhere/x'), 73, 'a folder that is not there')]
     for got, wanted, what in rows:
-        expect(got == wanted, f'{what}: exit status {got}, not {wanted}')
+        assert got == wanted, f'{what}: exit status {got}, not {wanted}'
 
 
-def stopped():
+def test_stopped_option():
     """With --stopped nothing starts by itself, and all else is the same. How it goes on is told for these groups."""
     def run(*options):
         found = subprocess.run([f'{BIN}/holdfast-import', *options, '--', 'two-servers.conf'], cwd=FOLDER, capture_output=True, text=True,
@@ -132,17 +119,11 @@ def stopped():
         return found, re.findall(r'autostart = (\w+)', found)
     (plain, _), (text, starts) = run(), run('--stopped')
     groups = len(clusterpro.Clusterpro('clp.conf', clptree.parse(read('two-servers.conf')), List()).convert()['groups'])
-    expect(starts == ['false'] * groups, f'--stopped: autostart is {starts} in {groups} groups')
+    assert starts == ['false'] * groups, f'--stopped: autostart is {starts} in {groups} groups'
 
     def rest(result):
         return re.sub(r'\n\t+autostart = [^\n]*', '', result)
-    expect(rest(text) == rest(plain), '--stopped changes more than autostart')
+    assert rest(text) == rest(plain), '--stopped changes more than autostart'
     said = oldcluster.by_hand({'web': {'start_after': ['db']}, 'db': {}})
-    expect(re.findall(r'group (\w+ \w+)', said) == ['start db', 'start web', 'stop web', 'stop db'], f'the steps by hand: {said}')
-
-
-TESTS = [stopped, accepted, nothing_dropped, unknown_file, no_secrets, wide, bad_files, program]
-for test in TESTS:
-    test()
-print(f'import: clp.conf: {len(failed)} faults in {len(TESTS)} tests')
-sys.exit(bool(failed))
+    assert re.findall(r'group (\w+ \w+)', said) == ['start db', 'start web', 'stop web', 'stop db'], \
+        f'the steps by hand: {said}'

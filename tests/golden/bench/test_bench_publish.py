@@ -1,16 +1,14 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What tests/bench/publish makes of figures that nobody has measured: each section and plot, the order of the page, and that what people
-wrote below "What limits it" stays. KEEP=FOLDER leaves the page there."""
-import contextlib
+wrote below "What limits it" stays. The page is left in pytest's temporary directory."""
 import json
 import os
 import subprocess
 import sys
-import tempfile
 import xml.dom.minidom
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))))
+from harness import TOP
+
 PAGE = """# Benchmarks
 Of nobody.
 
@@ -62,41 +60,36 @@ def publish(folder, path=''):
         return f.read()
 
 
-def check(what, good):
-    if not good:
-        sys.exit(f'bench: {what}')
-
-
-def main():
-    with contextlib.ExitStack() as stack:
-        folder = os.environ.get('KEEP') or stack.enter_context(tempfile.TemporaryDirectory())
-        os.makedirs(f'{folder}/bench/results', exist_ok=True)
-        for name, found in FOUND.items():
-            with open(f'{folder}/bench/{name}.json', 'w', encoding='utf-8') as f:
-                json.dump(found, f)
-        with open(f'{folder}/benchmarks.md', 'w', encoding='utf-8') as f:
-            f.write(PAGE)
-        page = publish(folder)
-        heads = [line[3:] for line in page.split('\n') if line.startswith('## ')]
-        check(f'sections: {heads}', len(heads) == 9 and heads[0] == 'The shortest outage' and heads[-2:] == ['The REST gateway', 'Written by a person'])
-        many = page.partition('## Many nodes\n')[2].partition('\n## ')[0]
-        check('old figures have stayed', 'Old figures' not in page and '| 32 | 50 | 4.0 s |' in many)
-        check('what limits it has gone', many.endswith('\n### What limits it\nProcessors: 12 s.\n'))
-        check('the ratio to keepalived is wrong', '| ratio to keepalived |  | 1.22 |' in page)
-        check('a goal is judged wrongly', "| 1.22 of keepalived's | **not met** |" in page and '| 2.5 times | met |' in page)
-        check('a pair is judged wrongly', '| beside keepalived of Debian 13: at most 0.15 | 0.2 | **not met** |' in page and
-              '| beside keepalived: at most 0.15 | 0.12 | met |' in page)
-        plots = sorted(os.listdir(f'{folder}/benchmarks'))
-        check(f'plots: {plots}', len(plots) == 8 and all(f'(benchmarks/{p})' in page for p in plots))
-        drawn = [open(f'{folder}/benchmarks/{p}', encoding='utf-8').read() for p in plots]
-        for p in drawn:
-            check('a plot has no title', xml.dom.minidom.parseString(p).getElementsByTagName('title'))
-        check('a rival that is not installed has a version', 'unknown commit.\n' in page)
-        check('the same figures give another page', publish(folder) == page and
-              drawn == [open(f'{folder}/benchmarks/{p}', encoding='utf-8').read() for p in plots])
-        with open(f'{folder}/keepalived', 'w', encoding='utf-8', opener=lambda p, flags: os.open(p, flags, 0o755)) as f:
-            f.write('#!/bin/sh\necho "Keepalived v2.2.7 (01/16,2022)" >&2\n')
-        check('the version of the rival is missing', ', Keepalived v2.2.7.\n' in publish(folder, f'{folder}:/usr/bin:/bin'))
-
-
-main()
+def test_publish(tmp_path):
+    folder = str(tmp_path)
+    os.makedirs(f'{folder}/bench/results', exist_ok=True)
+    for name, found in FOUND.items():
+        with open(f'{folder}/bench/{name}.json', 'w', encoding='utf-8') as f:
+            json.dump(found, f)
+    with open(f'{folder}/benchmarks.md', 'w', encoding='utf-8') as f:
+        f.write(PAGE)
+    page = publish(folder)
+    heads = [line[3:] for line in page.split('\n') if line.startswith('## ')]
+    assert len(heads) == 9 and heads[0] == 'The shortest outage' and heads[-2:] == ['The REST gateway', 'Written by a person'], \
+        f'sections: {heads}'
+    many = page.partition('## Many nodes\n')[2].partition('\n## ')[0]
+    assert 'Old figures' not in page and '| 32 | 50 | 4.0 s |' in many, 'old figures have stayed'
+    assert many.endswith('\n### What limits it\nProcessors: 12 s.\n'), 'what limits it has gone'
+    assert '| ratio to keepalived |  | 1.22 |' in page, 'the ratio to keepalived is wrong'
+    assert "| 1.22 of keepalived's | **not met** |" in page and '| 2.5 times | met |' in page, \
+        'a goal is judged wrongly'
+    assert ('| beside keepalived of Debian 13: at most 0.15 | 0.2 | **not met** |' in page and
+            '| beside keepalived: at most 0.15 | 0.12 | met |' in page), 'a pair is judged wrongly'
+    plots = sorted(os.listdir(f'{folder}/benchmarks'))
+    assert len(plots) == 8 and all(f'(benchmarks/{p})' in page for p in plots), f'plots: {plots}'
+    drawn = [open(f'{folder}/benchmarks/{p}', encoding='utf-8').read() for p in plots]
+    for p in drawn:
+        assert xml.dom.minidom.parseString(p).getElementsByTagName('title'), 'a plot has no title'
+    assert 'unknown commit.\n' in page, 'a rival that is not installed has a version'
+    assert (publish(folder) == page and
+            drawn == [open(f'{folder}/benchmarks/{p}', encoding='utf-8').read() for p in plots]), \
+        'the same figures give another page'
+    with open(f'{folder}/keepalived', 'w', encoding='utf-8', opener=lambda p, flags: os.open(p, flags, 0o755)) as f:
+        f.write('#!/bin/sh\necho "Keepalived v2.2.7 (01/16,2022)" >&2\n')
+    assert ', Keepalived v2.2.7.\n' in publish(folder, f'{folder}:/usr/bin:/bin'), \
+        'the version of the rival is missing'

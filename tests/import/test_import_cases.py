@@ -1,14 +1,9 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Small configurations of other clusters, and what has to become of them: as the real tools behave (Pacemaker 2.1 and 3.0)."""
-import os
-import sys
+import pytest
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.dont_write_bytecode = True
-sys.path.insert(0, f'{TOP}/tools/import')
-import command  # noqa: E402
-from target import List, Refused, Said  # noqa: E402
+import command
+from target import List, Refused, Said
 
 
 def dummy(name, inner=''):
@@ -229,37 +224,41 @@ def has(config, words):
     return any(key in part and repr(part[key]) == value for part in parts) if value else not any(key[4:] in part for part in parts)
 
 
-def check(what, files, expected, words=()):
-    try:
-        config = command.find_source(files, List(), False).convert()
-        got = placed(config)
-        if not all(has(config, one) for one in words):
-            got = f'not {words}: {config}'
-    except (Refused, command.Failed) as error:
-        got = error.text
-    good = expected in got if isinstance(expected, str) and isinstance(got, str) else not isinstance(got, str) and not isinstance(
-        expected, str) and all(got.get(name) == nodes for name, nodes in expected.items())
-    if not good:
-        print(f'import: {what}: {got}, not {expected}')
-    return good
+def named(table):
+    return [pytest.param(*row, id=name) for name, *row in table]
 
 
-def check_fencing(what, devices, expected):
-    text = cib(devices + R1, nodes='ab').replace('<resources></resources>', '').replace('<constraints></constraints>', '')
-    config = command.find_source([('cib.xml', text.encode())], List(), False).convert()
-    got = {node['name']: [use for level in node['fence'] for use in level['devices']] for node in config['nodes'] if 'fence' in node}
-    if got != expected:
-        print(f'import: {what}: {got}, not {expected}')
-    return got == expected
+def convert(files):
+    return command.find_source(files, List(), False).convert()
 
 
-def main():
-    results = [check_fencing(*row) for row in FENCING]
-    results += [check(what, [('cib.xml', text.encode())], expected) for what, text, expected in PACEMAKER]
-    results += [check(*row) for row in KEEPALIVED]
-    print(f'import: {sum(results)} of {len(results)} cases are as they should be')
-    return not all(results)
+def check(files, expected, words=()):
+    """`expected` is the placement of the resources, or a part of the message of a refusal."""
+    if isinstance(expected, str):
+        with pytest.raises((Refused, command.Failed)) as refusal:
+            convert(files)
+        assert expected in refusal.value.text
+        return
+    config = convert(files)
+    placement = placed(config)
+    assert {name: placement.get(name) for name in expected} == expected
+    for one in words:
+        assert has(config, one)
 
 
-if __name__ == '__main__':
-    sys.exit(main())
+@pytest.mark.parametrize('text, expected', named(PACEMAKER))
+def test_pacemaker(text, expected):
+    check([('cib.xml', text.encode())], expected)
+
+
+@pytest.mark.parametrize('devices, expected', named(FENCING))
+def test_pacemaker_fencing(devices, expected):
+    text = cib(devices + R1, nodes='ab').replace('<resources></resources>', '')
+    config = convert([('cib.xml', text.replace('<constraints></constraints>', '').encode())])
+    assert {node['name']: [use for level in node['fence'] for use in level['devices']]
+            for node in config['nodes'] if 'fence' in node} == expected
+
+
+@pytest.mark.parametrize('files, expected, words', named(KEEPALIVED))
+def test_keepalived(files, expected, words):
+    check(files, expected, words)

@@ -1,13 +1,8 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Who was heard with an address, and what `holdfast beside` makes of it."""
-import os
-import sys
+import pytest
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.dont_write_bytecode = True
-sys.path.insert(0, f'{TOP}/tools/import')
-from owners import Owners  # noqa: E402
+from owners import Owners
 
 # "a5": a is heard at 5 tenths of a second. "a-": a is gone. "?9": the link of this node fails. "!9": the end.
 # Then who had it before and after nobody did, since when and for how long; and how long two had it, since when.
@@ -39,15 +34,7 @@ def tell(story):
             [(round(at * 10), round(seconds * 10)) for at, seconds, *_ in owners.both])
 
 
-def main():
-    failed = 0
-    for name, story, *good in STORIES:
-        found = list(tell(story))
-        if found != good:
-            print(f'owners: {name}: {found}, not {good}')
-            failed += 1
-    print(f'owners: {len(STORIES) - failed} passed, {failed} failed')
-    return failed > 0
-
-
-sys.exit(main())
+@pytest.mark.parametrize('story, changes, overlaps',
+                         [pytest.param(*row, id=name) for name, *row in STORIES])
+def test_owners(story, changes, overlaps):
+    assert tell(story) == (changes, overlaps)

@@ -1,21 +1,15 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What `holdfast beside` hears while it runs, damaged and too much: packets of strangers, and changes of the kernel.
-
-    tests/import/heard.py [ROUNDS [SEED]]"""
+"""What `holdfast beside` hears while it runs, damaged and too much: packets of strangers, and changes of the kernel."""
 import errno
-import os
 import random
 import socket
 import struct
-import sys
 import types
 
-TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.dont_write_bytecode = True
-sys.path.insert(0, f'{TOP}/tools/import')
-import listen  # noqa: E402
-from owners import Owners  # noqa: E402
+import pytest
+
+import listen
+from owners import Owners
 
 FOUR, SIX = '192.0.2.100', '2001:db8::100'
 
@@ -74,18 +68,25 @@ def damaged_packets(rng):
     wire.close()
 
 
-def many_machines():
+def test_damaged_packets():
+    """No packet makes the listener raise an exception."""
+    for seed in range(1, 101):
+        print(f'seed {seed}')
+        damaged_packets(random.Random(seed))
+
+
+@pytest.mark.parametrize('address', [FOUR, SIX])
+def test_many_machines(address):
     """One stranger with many MAC addresses does not have this node fill the network with questions."""
-    for address in (FOUR, SIX):
-        wire = Wire(address)
-        for n in range(1000):
-            wire.send(claim(address, struct.pack('!HI', 0x200, n)))
-        wire.turn()
-        assert 2 <= wire.questions <= 20, f'{wire.questions} questions at once'
-        wire.close()
+    wire = Wire(address)
+    for n in range(1000):
+        wire.send(claim(address, struct.pack('!HI', 0x200, n)))
+    wire.turn()
+    assert 2 <= wire.questions <= 20, f'{wire.questions} questions at once'
+    wire.close()
 
 
-def too_many_changes():
+def test_too_many_changes():
     """The kernel has dropped some: all addresses are read anew."""
     def overrun(_):
         raise OSError(errno.ENOBUFS, 'No buffer space available')
@@ -96,19 +97,3 @@ def too_many_changes():
     assert (FOUR, 0) not in kernel.addresses, 'an address that has gone meanwhile is still there'
     list(kernel.changes())
     kernel.sock.close()
-
-
-def main():
-    rounds, first = (int(word) for word in [*sys.argv[1:], *['100', '1'][len(sys.argv) - 1:]])
-    too_many_changes()
-    many_machines()
-    for seed in range(first, first + rounds):
-        try:
-            damaged_packets(random.Random(seed))
-        except Exception:
-            print(f'import heard: FAILED with seed {seed}')
-            raise
-
-
-if __name__ == '__main__':
-    main()

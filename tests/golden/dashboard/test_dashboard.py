@@ -1,4 +1,3 @@
-#!/usr/bin/python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The dashboard for Grafana asks only for metrics and states that there are, and Prometheus answers its questions from those of a real node.
 Of clusters in trouble it says what is so now.
@@ -9,10 +8,11 @@ import os
 import re
 import shutil
 import subprocess
-import sys
-import tempfile
 
-os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../../..'))
+import pytest
+
+from harness import TOP
+
 PROMTOOL = shutil.which('promtool') or '/usr/local/lib/holdfast-test/promtool'
 MAY_BE_EMPTY = r'\[2m\]|^count\(.* == [013]\)$'  # in the sample no group fails over, and the cluster is unprotected
 MINUTES = 10
@@ -42,7 +42,7 @@ STORIES = {
 
 
 def read(path):
-    with open(path, encoding='utf-8') as f:
+    with open(f'{TOP}/{path}', encoding='utf-8') as f:
         return f.read()
 
 
@@ -163,24 +163,44 @@ def rule_test(questions):
     return '\n'.join(lines) + '\n'
 
 
-def main():
-    board = json.loads(read('packaging/prometheus/holdfast.dashboard.json'))
-    questions = [t['expr'] for p in board['panels'] for t in p.get('targets', [])]
-    questions += [a['target']['expr'] for a in board['annotations']['list']]
-    wrong = list(find_wrong(board, questions))
-    for test in (rule_test(questions), story_test(board)) if not wrong and os.path.exists(PROMTOOL) else ():
-        with tempfile.NamedTemporaryFile('w', suffix='.yml', encoding='utf-8') as f:
-            f.write(test)
-            f.flush()
-            said = subprocess.run([PROMTOOL, 'test', 'rules', f.name], capture_output=True, text=True, check=False)
-        if said.returncode:
-            wrong.append(said.stdout + said.stderr)
-    wrong += find_misleading(board)
-    for line in wrong:
-        print(line)
+@pytest.fixture(scope='module')
+def board():
+    return json.loads(read('packaging/prometheus/holdfast.dashboard.json'))
+
+
+@pytest.fixture(scope='module')
+def questions(board):
+    """All PromQL expressions of the dashboard."""
+    found = [t['expr'] for p in board['panels'] for t in p.get('targets', [])]
+    return found + [a['target']['expr'] for a in board['annotations']['list']]
+
+
+@pytest.fixture
+def promtool(tmp_path):
+    """Returns a function that passes a text to `promtool test rules` and expects success."""
     if not os.path.exists(PROMTOOL):
-        print('promtool is missing, so Prometheus was not asked: packaging/install-deps has it')
-    return 1 if wrong or not questions else 0
+        pytest.skip('promtool is missing; packaging/install-deps installs it')
+
+    def run(text):
+        (tmp_path / 'test.yml').write_text(text, encoding='utf-8')
+        done = subprocess.run([PROMTOOL, 'test', 'rules', tmp_path / 'test.yml'],
+                              capture_output=True, text=True, check=False)
+        assert done.returncode == 0, done.stdout + done.stderr
+    return run
 
 
-sys.exit(main())
+def test_metrics_exist_and_panels_do_not_overlap(board, questions):
+    assert questions
+    assert not list(find_wrong(board, questions))
+
+
+def test_panels_do_not_mislead(board):
+    assert not list(find_misleading(board))
+
+
+def test_queries_have_results_for_a_real_node(questions, promtool):
+    promtool(rule_test(questions))
+
+
+def test_panels_show_the_current_state(board, promtool):
+    promtool(story_test(board))

@@ -1,0 +1,53 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What `holdfast changeover --back` does with a group of Pacemaker, when all of it starts and when something fails."""
+import os
+
+import pytest
+
+import oldcluster
+
+END = ['refresh', 'wait', 'delete']
+# what fails; then what is done
+STORIES = [
+    ('', ['stop', 'disk', 'database', 'address', *END]),
+    ('disk', ['stop', 'disk', *END]),  # a database would begin anew below the mount point
+    ('address', ['stop', 'disk', 'database', 'address', *END]),
+    ('stop', ['stop']),
+]
+PLAY = '''#!/bin/sh
+for word; do case $word in stop | --refresh | --wait | --delete-parameter | disk | database | address)
+    word=${word#--} word=${word%-parameter}
+    echo "$word" >>HERE/done; [ "$word" != "$FAILS" ]; exit ;; esac; done
+echo n1
+'''
+
+
+class Holdfast:
+    def __init__(self, here):
+        self.command = [f'{here}/holdfast']
+
+    @staticmethod
+    def groups():
+        return {'db': {'current': 'n1'}}
+
+
+@pytest.mark.parametrize('fails, steps', STORIES, ids=[fails or 'nothing' for fails, _ in STORIES])
+def test_return_group(fails, steps, tmp_path, monkeypatch):
+    here = str(tmp_path)
+    for name in ('holdfast', 'crm_resource', 'crm_node', 'agent'):
+        with open(f'{here}/{name}', 'w', encoding='ascii') as file:
+            file.write(PLAY.replace('HERE', here))
+        os.chmod(f'{here}/{name}', 0o755)
+    monkeypatch.setenv('PATH', here, prepend=':')
+    monkeypatch.setenv('FAILS', fails)
+    old = oldcluster.Pacemaker.__new__(oldcluster.Pacemaker)
+    old.lock, old.holdfast, old.multiple, old.ids = os.open('/dev/null', os.O_RDONLY), Holdfast(here), set(), {'db': ['top']}
+    old.starters = {'db': [f'agent {one}' for one in ('disk', 'database', 'address')]}
+    try:
+        old.return_group('db')
+        stopped = False
+    except oldcluster.Stopped:
+        stopped = True
+    with open(f'{here}/done', encoding='ascii') as file:
+        assert file.read().split() == steps
+    assert stopped == (fails == 'stop')

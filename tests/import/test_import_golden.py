@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""holdfast-import on the files in tests/golden/import, unchanged and damaged.
+
+After a deliberate change, run this module with GOLDEN_UPDATE=1 and read `git diff`.
+"""
+import glob
+import json
+import os
+import subprocess
+import sys
+import tempfile
+
+import pytest
+
+from harness import BIN, TOP
+from harness.process import run_idle
+
+FOLDER = f'{TOP}/tests/golden/import'
+PROGRAM = f'{BIN}/holdfast-import'
+
+
+def golden_text(folder, files):
+    done = subprocess.run([PROGRAM, '--', *files], cwd=folder, capture_output=True, text=True, check=False, timeout=60)
+    return f'---- result\n{done.stdout}---- list\n{done.stderr}---- exit status {done.returncode}\n'
+
+
+def clp_text(path):
+    """Of clp.conf, from the JSON object."""
+    with tempfile.TemporaryDirectory() as folder:
+        os.symlink(path, f'{folder}/clp.conf')
+        done = subprocess.run([PROGRAM, '--json', 'clp.conf'], cwd=folder, capture_output=True, text=True, check=False, timeout=60)
+    found = json.loads(done.stdout)
+    notes = ''.join(f'{n["file"]}:{n["line"]}: {n["path"]}: {"" if n["imported"] else "not imported: "}{n["text"]}\n' for n in found['list'])
+    problems = ''.join(f'result:{p["line"]}: {p["severity"]}: {p["text"]}\n' for p in found['problems'])
+    return f'---- result\n{found["config"]}---- list\n{notes}---- by hand\n{problems}'
+
+
+def compare(path, got):
+    if os.environ.get('GOLDEN_UPDATE'):
+        with open(path, 'w', encoding='utf-8') as file:
+            file.write(got)
+    with open(path, encoding='utf-8') as file:
+        assert got == file.read(), 'to see the difference: GOLDEN_UPDATE=1, then git diff'
+
+
+@pytest.mark.parametrize('name', sorted(path[:-1] for path in glob.glob('*/', root_dir=FOLDER)))
+def test_pacemaker_or_keepalived(name):
+    path = f'{FOLDER}/{name}'
+    compare(f'{path}.out', golden_text(path, sorted(os.listdir(path))))
+
+
+@pytest.mark.parametrize('name', sorted(glob.glob('*.conf', root_dir=FOLDER)))
+def test_clusterpro(name):
+    compare(f'{FOLDER}/{name.removesuffix(".conf")}.out', clp_text(f'{FOLDER}/{name}'))
+
+
+@pytest.mark.compute
+@pytest.mark.parametrize('first, rounds', [(1, 200), pytest.param(201, 1800, marks=pytest.mark.slow)])
+def test_damaged_files(first, rounds):
+    done = run_idle([sys.executable, f'{TOP}/tests/import/fuzz.py', str(rounds), str(first)])
+    assert done.returncode == 0, done.stdout

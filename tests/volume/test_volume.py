@@ -1,0 +1,922 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""holdfast-volume on two nodes and between two sites, with DRBD 8.4 and 9. See volume_rig.py."""
+import contextlib
+import ctypes
+import fcntl
+import os
+import socket
+import subprocess
+import time
+
+import pytest
+
+from volume_rig import (CHECK, CLEARANCE, DISCARD, GO_ON, HOLD, IN_USE, KEEP, KEPT, LET_GO,
+                        MAKE_SNAPSHOT, NONE, OLD, ORDER, PARTIAL, PATIENCE, PURGED, REMOVE_SNAPSHOT,
+                        SIZE, SPLIT, UNKNOWN, WHOLE, Clearance, Lab, Order, wait)
+
+pytestmark = pytest.mark.netns  # each node has a mount namespace
+
+PIDFD_GETFD = 438
+UUID = b'0f2b7a30-5d1c-4e0f-9a77-2b1c3d4e5f60'
+DRBD_8, DRBD_9 = '8.4.11', '9.2.8'
+drbd_8_only = pytest.mark.parametrize('version', [DRBD_8])
+
+
+@pytest.fixture(params=[DRBD_8, DRBD_9])
+def version(request):
+    return request.param
+
+
+@pytest.fixture
+def lab(version):
+    """Two nodes on which holdfast-volume does not run yet."""
+    with contextlib.closing(Lab(version)) as nodes:
+        yield nodes
+
+
+@pytest.fixture
+def sites(version):
+    """The four agents of two sites. Each site has a volume with two replicas that are in sync."""
+    with contextlib.ExitStack() as stack:
+        ports = [stack.enter_context(socket.socket()) for _ in range(2)]
+        for port in ports:  # reserved against other tests; the fake DRBD can still listen on it
+            port.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            port.bind(('127.0.0.1', 0))
+        ports = [port.getsockname()[1] for port in ports]
+        here, there = (stack.enter_context(contextlib.closing(Lab(version))) for _ in range(2))
+        here.other, there.other = there, here
+        for i, site in enumerate((here, there)):
+            for agent in site.up():
+                agent.wanted = {'serves': 1, 'first': i}
+                agent.node.ports = ports[i], ports[1 - i]
+                agent.pair()
+        yield [*here.agents.values(), *there.agents.values()]
+
+
+def test_switchover(lab):
+    """Made, used on one node, then on the other with the same data; taken down in good order."""
+    a, b = lab.up()
+    assert a.run('find')[0] == 7, 'nobody uses it yet'
+    a.start()
+    assert a.is_whole_use() and a.run('look')[0] == 0, 'it is not whole in use'
+    a.wait(promoted=1)
+    b.wait(there=1)
+    lab.write(a, b'precious')
+    assert b.run('start')[0] == 1, 'two have it in use'
+    a.stop()
+    assert a.run('look')[0] == 7 and a.run('stop')[0] == 0, 'stopped is stopped'
+    b.start()
+    assert lab.read(b, 8) == b'precious', 'what was written is not there'
+    b.stop()
+    for agent in (a, b):
+        agent.configure(n=0)
+        wait('the goodbye', lambda x=agent: x.hear() and 0 in x.done)
+        assert not agent.resource(), f'{agent.name}: not taken down'
+
+
+@pytest.mark.slow
+def test_settings_arrive_one_by_one(lab):
+    """Settings of several volumes come one by one: none of them is given up before the last one is there."""
+    a, b = lab.up()
+    a.start()
+    for volumes in ((8, 7), (7, 8), (8, 7)):
+        for i, volume in enumerate(volumes):
+            b.configure(volume=volume, index=i, n=2)
+            time.sleep(0.2)
+    assert b.is_(copy=WHOLE, in_sync=1) and ('drbdsetup', 'down', 'hf-7') not in b.node.log, \
+        'it was taken down'
+    b.configure(volume=8)
+    wait('it to be taken down', lambda: 'hf-7' not in b.node.resources)
+
+
+def test_link_loss(lab):
+    """Writes wait when the link is cut, until the row says that the other copy is old; then that is brought up to date."""
+    a, b = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    lab.standin.cut('n1', 'n2')
+    a.wait(frozen=1, in_sync=0, connected=0)
+    b.wait(connected=0, there=0)
+    b.allow(link=0)
+    time.sleep(0.2)
+    assert a.resource().frozen, 'writes go on without a word'
+    a.allow(link=1, go_on=1)
+    a.wait(frozen=0, promoted=1)
+    lab.write(a, b'newest')
+    lab.standin.mend('n1', 'n2')
+    b.allow(link=1)
+    a.allow(link=1)
+    a.wait(in_sync=1)
+    b.wait(copy=WHOLE, in_sync=1)
+    assert ('helper', 'before-resync-target', f'minor-{b.resource().minor}') in b.node.log, \
+        'the kernel asked nobody'
+    a.stop()
+    b.start()
+    assert lab.read(b, 6) == b'newest', 'it was not brought up to date'
+
+
+def test_former_replica_returns(lab):
+    """A copy that was given to another node comes back: with new metadata, once for that move, also if it was never taken down."""
+    a, b = lab.up()
+    a.start()
+    a.wait(promoted=1)
+
+    def formatted():
+        return sum('create-md' in words for words in b.node.log)
+
+    for moved, kept in ((5, KEPT), (6, IN_USE)):
+        before = formatted()
+        b.configure(wanted=kept)
+        if kept == KEPT:
+            wait('it to be taken down', lambda: not b.resource())
+            b.wait(copy=OLD)
+            a.wait(connected=0, frozen=0)  # it has left in good order
+        lab.write(a, b'newer %d' % moved)
+        b.reports.clear()
+        b.configure(moved=moved)
+        wait('it to begin anew', lambda before=before: b.hear() and formatted() > before)
+        b.wait(copy=WHOLE, in_sync=1)
+        copies = [r.copy for r in b.reports]  # the first may be from before that
+        assert UNKNOWN in copies and WHOLE not in copies[copies.index(UNKNOWN):copies.index(PARTIAL)], \
+            f'it was taken for whole: {copies}'
+        b.configure(moved=moved)
+        b.end(kill=True)
+        b.watch(moved=moved)
+        b.wait(copy=WHOLE, in_sync=1)
+        assert formatted() == before + 1, 'it began more than once'
+    a.stop()
+    b.start()
+    assert lab.read(b, 7) == b'newer 6', 'old data'
+
+
+def test_address_change(lab):
+    """The copies get other addresses while the volume is in use: DRBD is connected anew, and obeys when the other node is lost afterwards."""
+    a, b = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    a.allow(link=1, go_on=1)
+    a.configure(link=1)
+    b.configure(link=1)
+    wait('it to go by the new link', lambda: a.is_(in_sync=1, frozen=0) and b.is_(copy=WHOLE, in_sync=1) and
+         all(x.resource().here == f'ipv4:10.1.0.{x.name[1:]}:7507' for x in (a, b)))
+    with open(f'{a.folder}/7.volume', encoding='ascii') as note:
+        assert '\nlink=2\n' in note.read(), 'the next agent will not know the link'
+    lab.write(a, b'written')
+    a.end()
+    a.allowed = {'link': 0}
+    a.watch(link=2)  # changed while nobody looked after it, and cut off at once: so by the addresses that DRBD has
+    a.wait(connected=0)
+    wait('the old link to be cut', lambda: a.resource().link == 'StandAlone')
+    a.allow(link=1, go_on=1)
+    b.configure(link=2)
+    wait('it to go by the newest link', lambda: a.is_(in_sync=1, frozen=0) and b.is_(copy=WHOLE, in_sync=1))
+    before = len(a.node.log)
+    a.configure(link=2)
+    time.sleep(0.3)
+    assert not any('disconnect' in c for c in a.node.log[before:]), \
+        'a link that is right is cut'
+    b.end(kill=True)
+    b.node.power_off()
+    a.wait(frozen=0, connected=0)
+
+
+def test_outdated_clearance(lab):
+    """A clearance for an older report is void."""
+    a, _ = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    old = a.report.change
+    a.allowed = {}
+    lab.standin.cut('n1', 'n2')
+    a.wait(frozen=1)
+    a.socket.send(bytes(Clearance(kind=CLEARANCE, id=7, number=99, change=old, go_on=1, link=1)))
+    time.sleep(0.3)
+    assert a.resource().frozen, 'an old clearance let writes go on'
+
+
+def test_lvm_skips_frozen_volume(lab):
+    """Rule U9c: LVM reads no volume whose writes wait, and does not begin to look at other disks then."""
+    a, _ = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    a.end()
+    lab.standin.cut('n1', 'n2')
+    wait('writes to wait', lambda: a.resource().frozen)
+    assert a.run_until_hung('list')[0] == 0, 'LVM reads a volume whose writes wait'
+    assert a.run('snapshot', 'snapshot=sunday')[0] == 0, 'no snapshot'
+    a.node.log.clear()
+    a.allowed = {'link': 1}
+    a.watch()
+    a.wait(frozen=1)
+    assert not a.order(MAKE_SNAPSHOT, 'monday')[0], 'a snapshot while writes wait'
+    assert not a.order(HOLD)[0], 'writes that wait are to be held'
+    a.socket.send(bytes(Order(kind=ORDER, what=REMOVE_SNAPSHOT, id=7, number=99, name=b'sunday')))
+    assert 'busy' in a.order(MAKE_SNAPSHOT, 'monday')[1], \
+        'the removal of a snapshot does not wait'
+    assert not any(words[0][:2] in ('lv', 'vg') for words in a.node.log), \
+        'LVM was begun while writes wait'
+    a.allow(link=1, go_on=1)
+    a.wait(frozen=0)
+    wait('the snapshot to be removed', lambda: a.hear() and a.done.get(99) == (True, ''))
+
+
+def test_snapshot_in_use(lab):
+    """What LVM does not remove is not told as removed; what is gone already is."""
+    a, _ = lab.up()
+    assert a.order(MAKE_SNAPSHOT, 'monday')[0], 'no snapshot'
+    a.node.opened.add('vg0/hf-7.monday')
+    assert not a.order(REMOVE_SNAPSHOT, 'monday')[0], 'a snapshot that stays is told as removed'
+    a.node.opened.clear()
+    a.node.group_fails = True
+    assert not a.order(REMOVE_SNAPSHOT, 'monday')[0], \
+        'a snapshot that LVM cannot look for is told as removed'
+    a.node.group_fails = False
+    assert a.order(REMOVE_SNAPSHOT, 'monday')[0] and a.order(REMOVE_SNAPSHOT, 'monday')[0], \
+        'it is not removed'
+
+
+def test_missing_volume_group(lab):
+    """A volume that could never be made, since its volume group was misspelled, can be deleted."""
+    a = lab.agents['n1']
+    a.watch(thin=False, group=b'vg9')
+    wait('its problem', lambda: a.hear() and b'vg9' in a.report.problem)
+    a.configure(thin=False, group=b'vg9', wanted=PURGED)
+    a.wait(copy=NONE, problem=b'')
+
+
+def test_lvm_filters(lab):
+    """Rule U9c: LVM reads neither a disk that the administrator has filtered out, nor a volume whose writes wait."""
+    a, _ = lab.up()
+    a.start()
+    a.end()
+    lab.standin.cut('n1', 'n2')
+    wait('writes to wait', lambda: a.resource().frozen)
+    a.node.disk_hangs = True
+    hides, other = '["r|^/dev/sdx|","a|.*|"]', '["r|^/dev/sr|"]'
+    for a.node.filters in ({'filter': hides}, {'global_filter': hides}, {'filter': hides, 'global_filter': other},
+                           {'global_filter': hides, 'filter': '"r|^/dev/sr|"'}):
+        assert a.run_until_hung('list')[0] == 0, f'LVM hangs with {a.node.filters}'
+
+
+@pytest.mark.parametrize('thin, stops', [(True, False), (False, False), (True, True)],
+                         ids=['thin', 'thick', 'thin-stopped'])
+def test_foreign_disk(lab, thin, stops):
+    """Rule U9c: LVM hangs at a disk that is none of ours when the other copy is lost. Writes go on, or the volume is let go, all the same."""
+    a, _ = lab.up(thin=thin)
+    a.start()
+    a.wait(promoted=1)
+    a.end()
+    a.node.disk_hangs = True
+    a.node.log.clear()
+    a.allowed = {'link': 1, 'go_on': not stops}
+    a.watch(thin=thin)  # a new one knows neither room nor size
+    wait('a look of LVM', lambda: a.hear() and any(words[0] in ('lvs', 'vgs') for words in a.node.log))
+    lab.standin.cut('n1', 'n2')
+    if stops:
+        a.wait(frozen=1)
+        assert a.order(LET_GO)[0], 'it is not let go'
+    a.wait(connected=0, frozen=0)
+    assert not a.report.problem, f'what was ended is told as a problem: {a.report.problem}'
+
+
+@pytest.mark.slow
+def test_unkillable_command(lab):
+    """Rule U9c: a program that waits for frozen writes cannot be killed. It keeps all from the volume but who lets the writes go on."""
+    libc = ctypes.CDLL(None)
+    a, _ = lab.up()
+    a.start()
+    a.end()
+    a.node.log.clear()
+    a.node.hangs = 'dmsetup'
+    with subprocess.Popen(a.command('stop', 'id=7', 'name=db', f'folder={a.folder}')) as stop:
+        wait('dmsetup', lambda: any(words[0] == 'dmsetup' for words in a.node.log))
+        with open(f'/proc/{stop.pid}/task/{stop.pid}/children', encoding='ascii') as children:
+            program = os.pidfd_open(int(children.read().split()[0]))
+        kept = libc.syscall(PIDFD_GETFD, program, 0, 0)  # its standard input, as if it lived on
+        assert kept >= 0, 'cannot take over its lock'
+        stop.kill()
+    a.node.hangs = None
+    lab.standin.cut('n1', 'n2')
+    wait('writes to wait', lambda: a.resource().frozen)
+    assert a.run('stop', limit=1)[0] is None, 'a stop beside a program that still works'
+    assert a.run('cut')[0] == 0 and a.run('go-on')[0] == 0 and not a.resource().frozen, \
+        'writes wait for what waits for them'
+    os.close(kept)
+    os.close(program)
+    a.stop()
+
+
+@pytest.mark.parametrize('version, stale', [(DRBD_8, False), (DRBD_8, True), (DRBD_9, False)])
+def test_stale_state(lab, stale):
+    """Rule U11c: two empty copies are declared complete, and then one hears that the other one is not. Else nothing is copied."""
+    lab.standin.stale_state = stale
+    a, b = lab.up()
+    wait('both to be complete', lambda: a.hear() and b.hear() and a.resource().other_state == 'UpToDate' and a.report.in_sync)
+    assert any('invalidate-remote' in words for words in a.node.log + b.node.log) == stale, \
+        'all is copied if, and only if, it must'
+
+
+@drbd_8_only
+def test_stale_start(lab):
+    """Rule U11c: nobody begins to write while DRBD would keep the writes from a copy that takes itself for complete."""
+    a, b = lab.up()
+    a.end()
+    lab.standin.resync_s = 1000
+    lab.standin.locked(a.resource().hear_late_word)()
+    a.start()
+    commands = [words[1] for words in a.node.log]
+    assert 'invalidate-remote' in commands[:commands.index('primary')], 'it is promoted first'
+    b.wait(copy=PARTIAL)
+
+
+@drbd_8_only
+@pytest.mark.parametrize('resync, then', [('Established', 'back'), ('Established', 'away'),
+                                          ('Established', 'stopped'), ('StartingSyncS', 'back')])
+def test_stale_writes(lab, resync, then):
+    """Rule U11c: the late word comes while the volume is in use, and the link is lost before any step can run. No write is forgotten."""
+    a, b = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    with open(f'{a.folder}/7.lock', 'w', encoding='ascii') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # as a step that takes its time
+        a.resource().resync = resync  # StartingSyncS: a start has ordered it, and it has not begun
+        lab.standin.locked(a.resource().hear_late_word)()
+        a.resource().marked = a.resource().left = 4
+        lab.write(a, b'alone')
+        a.wait(in_sync=0)
+        lab.standin.cut('n1', 'n2')
+        a.wait(connected=0)
+        if then == 'back':
+            lab.standin.mend('n1', 'n2')
+            a.wait(connected=1)
+            assert not a.report.in_sync, 'a copy that lacks a write is told as complete'
+    if then != 'back':
+        a.allow(link=1, go_on=1)
+        if then == 'stopped':
+            a.stop()
+            a.configure(n=0)
+            wait('the goodbye', lambda: a.hear() and 0 in a.done)
+        else:
+            a.wait(ahead=1)
+        a.end(kill=True)  # from now on DRBD has to remember it
+        lab.standin.mend('n1', 'n2')
+        a.watch()
+    a.wait(in_sync=1)
+    b.wait(copy=WHOLE, in_sync=1)
+    a.stop()
+    b.start()
+    assert lab.read(b, 5) == b'alone', f'{then}: an acknowledged write is lost'
+
+
+def test_takeover(lab):
+    """The owner loses its power: the other copy is promoted alone, once the row says so, and overwrites the first."""
+    a, b = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    lab.write(a, b'one')
+    a.end(kill=True)
+    a.node.power_off()
+    b.wait(connected=0)
+    assert b.run('start')[0] == 1, 'promoted without a word'
+    assert b.run('start', 'alone=true')[0] == 1, 'promoted while it may connect'
+    b.cut_off()
+    b.start('alone=true')
+    assert lab.read(b, 3) == b'one', 'an acknowledged write is lost'
+    lab.write(b, b'two')
+    b.wait(promoted=1)
+    b.allow(link=1)
+    a.allowed = {'link': 1}
+    a.watch()
+    a.wait(copy=WHOLE, in_sync=1)
+    b.stop()
+    a.start()
+    assert lab.read(a, 3) == b'two', 'the wrong copy was overwritten'
+
+
+def test_takeover_runs_minimal_commands(lab):
+    """While nobody is served nothing is done but what has to be, and nobody waits for udev. DRBD has not seen yet that the owner is gone."""
+    a, b = lab.up()
+    a.start()
+    b.wait(there=1)
+    wait('the look at its snapshots', lambda: b.hear() and 'origin=hf-7' in b.node.log[-1])
+    a.end(kill=True)
+    before = len(b.node.log)
+    b.cut_off()
+    b.start('alone=true')
+    b.wait(promoted=1)
+    commands = [command for command in b.node.log[before:] if command[0] != 'helper']
+    assert [c[1] for c in commands] == ['disconnect', 'primary', 'create'], \
+        f'it took {commands}'
+    assert '--noudevsync' in commands[-1], 'it waits for udev'
+
+
+def test_both_restart(lab):
+    """Who went on alone and lost its power says so as soon as it has its copy: else the older one would be taken for as good."""
+    a, b = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    b.end(kill=True)
+    b.node.power_off()
+    a.wait(frozen=1)
+    a.allow(link=1, go_on=1)
+    a.wait(frozen=0)
+    lab.write(a, b'new')
+    a.end(kill=True)
+    a.node.power_off()
+    a.allowed, a.reports = {}, []
+    a.watch()
+    a.wait(copy=WHOLE, ahead=1)
+    assert not [r for r in a.reports if r.copy == WHOLE and not r.ahead], \
+        'it said first that nothing was written alone'
+
+
+def test_cut_off_owner(lab):
+    """An owner that is frozen gives up its device with whoever waits in it, and becomes a copy like any other."""
+    a, b = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    lab.standin.cut('n1', 'n2')
+    a.wait(frozen=1)
+    b.cut_off()
+    b.start('alone=true')
+    with open(f'{a.node.folder}/mapper/holdfast-db', 'rb') as f:
+        user = subprocess.Popen(['sleep', '1000'], stdin=f)
+    a.allow(link=0)
+    a.stop()
+    assert user.wait() != 0, 'who used it lives on'
+    b.wait(promoted=1)
+    b.allow(link=1)
+    lab.standin.mend('n1', 'n2')
+    a.wait(copy=WHOLE)
+    a.allow(link=1)
+    a.wait(copy=WHOLE, in_sync=1)
+
+
+def test_resize(lab):
+    """Grows while it is in use; a copy that is made anew is filled from the other one."""
+    a, b = lab.up(thin=False)
+    a.start()
+    for agent in (a, b):
+        agent.configure(size=2 * SIZE, thin=False)
+    a.wait(bytes=2 * SIZE)
+    assert a.resource().size >= 2 * SIZE, 'the device is smaller than what was told'
+    b.end()
+    b.node.power_off()
+    b.node.volumes.clear()
+    a.wait(connected=0)
+    a.allow(link=1, go_on=1)
+    b.allowed = {'link': 1}
+    b.watch(size=2 * SIZE, thin=False)
+    b.wait(copy=WHOLE, in_sync=1)
+
+
+def test_both_lost(lab):
+    """Two copies that are made anew are only complete if nobody ever used the volume."""
+    lab.allowed = {'link': 1, 'fresh': 0}
+    for agent in lab.agents.values():
+        agent.allowed = lab.allowed
+        agent.watch()
+    for agent in lab.agents.values():
+        agent.wait(copy=PARTIAL, connected=1)
+    time.sleep(0.3)
+    assert all(a.is_(copy=PARTIAL) for a in lab.agents.values()), \
+        'an empty volume took the place of a lost one'
+
+
+@pytest.mark.slow
+def test_snapshots(lab):
+    """Of both copies at one moment; purged with the volume."""
+    a, b = lab.up()
+    a.start()
+    assert a.order(HOLD) == (True, ''), 'writes are not held'
+    assert not a.order(GO_ON, volume=8)[0] and a.node.tops['holdfast-db']['suspended'], \
+        'it goes on'
+    for agent in (a, b):
+        assert agent.order(MAKE_SNAPSHOT, 'monday') == (True, ''), \
+            f'{agent.name} has no snapshot'
+    assert a.order(GO_ON) == (True, ''), 'the hold was over'
+    assert not a.node.tops['holdfast-db']['suspended'], 'writes wait for ever'
+    wait('the list', lambda: b.hear() and b.snapshots == ['monday'])
+    assert b.order(REMOVE_SNAPSHOT, 'monday') == (True, ''), 'it cannot be removed'
+    assert a.order(HOLD)[0], 'writes are not held again'
+    wait('the end of the hold', lambda: not a.node.tops['holdfast-db']['suspended'])
+    assert not a.order(GO_ON)[0], 'the hold was over, and nobody says so'
+    assert a.order(HOLD)[0], 'writes are not held again'
+    os.rename(f'{a.node.folder}/mapper/holdfast-db', f'{a.node.folder}/moved')
+    assert 'moved meanwhile' in a.order(GO_ON)[1], 'it is not said that it was stopped'
+    top = a.node.tops.pop('holdfast-db')
+    said = a.order(HOLD)[1]
+    a.node.tops['holdfast-db'] = top
+    assert 'moved meanwhile' in said, f'it is not said why writes cannot be held: {said}'
+    os.rename(f'{a.node.folder}/moved', f'{a.node.folder}/mapper/holdfast-db')
+    a.node.tops['holdfast-db']['suspended'] = True
+    with open(f'{a.folder}/7.hold', 'w', encoding='ascii'):  # who held them was killed
+        assert a.run('look')[0] == 0 and not a.node.tops['holdfast-db']['suspended'], \
+            'writes wait for ever'
+    a.stop()
+    for agent in (a, b):
+        agent.configure(wanted=KEPT)
+        agent.wait(copy=OLD)
+        agent.configure(wanted=PURGED)
+        agent.wait(copy=NONE)
+        assert not agent.node.volumes, 'it says that it was removed'
+
+
+@pytest.mark.slow
+def test_snapshot_rollback(lab):
+    """The data of a snapshot are written back before anybody uses the volume, though who does it is killed; the other node has them, too."""
+    a, b = lab.up()
+    a.start()
+    lab.write(a, b'old data')
+    for agent in (a, b):
+        assert agent.order(MAKE_SNAPSHOT, 'monday') == (True, ''), \
+            f'{agent.name} has no snapshot'
+    lab.write(a, b'new')
+    a.stop()
+    assert a.order(CHECK, 'monday')[0] and 'not on this node' in a.order(CHECK, 'sunday')[1], \
+        'it does not know its snapshots'
+    for agent in (a, b):
+        agent.pair(serves=0, back=b'monday')
+    a.start_without()
+    wait('it to begin', lambda: a.hear() and any(c[0] == 'lvchange' and 'vg0/hf-7.monday' in c for c in a.node.log))
+    a.end(kill=True)
+    a.watch()
+    a.wait_pair(back=1)
+    assert a.is_whole_use() and a.run('look')[0] == 0, 'what uses it would find no device'
+    a.stop()
+    a.wait_pair(back=0)
+    b.start_without()
+    b.wait_pair(back=1)
+    for agent in (a, b):
+        agent.pair(serves=1, back=b'')
+    assert lab.read(b, 8) == b'old data', f'it has other data: {lab.read(b, 8)}'
+    b.wait_pair(back=0)
+    assert b.is_whole_use() and ('dmsetup', 'remove', 'holdfast-db') not in b.node.log, \
+        'it was taken away again'
+    b.stop()
+    a.start()
+    assert lab.read(a, 8) == b'old data', 'the other copy has other data'
+
+
+def test_split_brain(lab):
+    """Both were written without each other: told, and healed by the word of a person."""
+    a, b = lab.up()
+    lab.standin.cut('n1', 'n2')
+    for agent in (a, b):
+        agent.wait(connected=0)
+        agent.cut_off()
+        agent.start('alone=true')
+        agent.wait(promoted=1)
+    lab.write(a, b'mine')
+    lab.write(b, b'lost')
+    b.stop()
+    lab.standin.mend('n1', 'n2')
+    for agent in (a, b):
+        agent.allow(link=1)
+    for agent in (a, b):
+        agent.wait(copy=SPLIT)
+    assert b.order(DISCARD, 'lost-today')[0], 'it cannot be healed'
+    assert a.order(KEEP)[0], 'it cannot be healed'
+    b.wait(copy=WHOLE, in_sync=1)
+    assert 'vg0/hf-7.lost-today' in b.node.volumes, 'what was overwritten is not kept'
+    a.stop()
+    b.start()
+    assert lab.read(b, 4) == b'mine', 'the wrong copy was kept'
+
+
+def test_killed_watch(lab):
+    """The next process finds what the last one left, frozen or not."""
+    a, _ = lab.up()
+    a.start()
+    a.wait(promoted=1)
+    a.end(kill=True)
+    lab.standin.cut('n1', 'n2')
+    a.allowed = {'link': 1}
+    a.watch()
+    a.wait(promoted=1, frozen=1, copy=WHOLE)
+    a.allow(link=1, go_on=1)
+    a.wait(frozen=0)
+
+
+# ---- two sites ----
+
+def test_site_switch(sites):
+    """A pair is put below a volume in use; its data reach the other site, and go on from there."""
+    a, b, c, d = sites
+    a.start()
+    c.start()
+    a.lab.write(a, b'one')
+    c.lab.write(c, b'else')
+    with open(f'{a.node.folder}/mapper/holdfast-db', 'rb'):  # somebody uses it
+        for agent in (a, b):
+            agent.pair(uuid=UUID, link=1)
+        for agent in (c, d):
+            agent.pair(uuid=UUID, serves=0, link=1)
+        a.wait_pair(up=1, serves=1, connected=1, in_sync=1, whole=1, ahead=0)
+        c.wait_pair(up=1, serves=0, connected=1, in_sync=1, whole=1, ahead=0)
+    assert not c.is_whole_use() and c.run('look')[0] == 0, 'the copy can be used'
+    a.lab.write(a, b'two')
+    a.stop()
+    a.wait_pair(up=0)
+    b.start()
+    b.wait_pair(up=1, serves=1, in_sync=1)
+    c.stop()
+    d.start()
+    b.wait_pair(connected=1, in_sync=1)
+    b.lab.write(b, b'three')
+    for agent in (a, b):  # the volume is given to the other site
+        agent.pair(serves=0)
+    b.wait_pair(serves=0, in_sync=1, ahead=0)
+    assert not b.is_whole_use(), 'both can be used'
+    for agent in (c, d):
+        agent.pair(serves=1)
+    d.wait_pair(serves=1, in_sync=1)
+    assert d.lab.read(d, 5) == b'three', 'the last write is missing'
+    for agent in (a, b, c, d):
+        agent.pair(uuid=b'', link=0, serves=1)
+    for agent in (b, d):
+        agent.wait_pair(up=0)
+        wait('both to have it', agent.is_whole_use)
+        assert agent.lab.read(agent, 5) == b'three' and 'holdfast-+7' not in agent.node.tops, \
+            'the pair is not gone'
+
+
+@pytest.mark.slow
+def test_next_pair(sites):
+    """A pair follows another one of the same volume at once, under who uses it: nothing of the last one counts."""
+    a, b, c, d = sites
+    a.start()
+    c.start()
+    a.lab.write(a, b'one')
+    with open(f'{a.node.folder}/mapper/holdfast-db', 'rb'):
+        for uuid in (UUID, UUID[::-1]):
+            for agent in (a, b, c, d):
+                agent.hear()
+                agent.secret, agent.paired = uuid[:16], None
+                agent.pair(uuid=uuid, serves=int(agent in (a, b)), link=1)
+            for agent in (a, c):
+                agent.wait_pair(connected=1, in_sync=1, whole=1)
+
+
+@pytest.mark.slow
+def test_frozen_source(sites):
+    """An owner that is cut off from the other node, and not from the other site, is followed there by the new one."""
+    a, b, c, d = sites
+    for agent in (a, b):
+        agent.pair(uuid=UUID, link=1)
+    for agent in (c, d):
+        agent.pair(uuid=UUID, serves=0, link=1)
+    c.start()
+    a.start()
+    a.wait_pair(in_sync=1)
+    a.lab.write(a, b'one')
+    a.lab.standin.cut('n1', 'n2')
+    a.wait(frozen=1)
+    a.node.resources['hf-7-site'].sever()
+    b.cut_off()
+    b.start('alone=true')
+    b.lab.write(b, b'two')
+    a.allow(link=0)
+    a.stop()
+    assert not a.node.resources.get('hf-7-site'), 'it holds on to the other site'
+    b.wait_pair(serves=1, in_sync=1)
+    c.wait_pair(in_sync=1, split=0)
+    b.allow(link=1)
+    a.lab.standin.mend('n1', 'n2')
+    a.wait(copy=WHOLE)
+    a.allow(link=1)
+    a.wait(copy=WHOLE, in_sync=1)
+    b.pair(serves=0)
+    b.wait_pair(serves=0, in_sync=1)
+    c.pair(serves=1)
+    c.wait_pair(serves=1)
+    assert c.lab.read(c, 3) == b'two', 'the other site has other data'
+
+
+@pytest.mark.slow
+def test_site_lost_during_resync(sites):
+    """The other site is lost while it brings this one up to date: the state before that is restored."""
+    a, b, c, d = sites
+    for agent in (a, b):
+        agent.pair(uuid=UUID, link=1)
+    for agent in (c, d):
+        agent.pair(uuid=UUID, serves=0, link=1)
+    c.start()
+    a.start()
+    a.lab.write(a, b'one')
+    c.wait_pair(in_sync=1)
+    a.wait_pair(in_sync=1)
+    c.pair(link=0)
+    c.wait_pair(connected=0)
+    a.lab.write(a, b'two')
+    a.lab.standin.resync_s = 1000
+    c.pair(link=1)
+    c.wait_pair(connected=1, whole=0)
+    wait('the last whole state', lambda: c.hear() and c.paired.whole_wall_us)
+    for agent in (a, b):
+        agent.end(kill=True)
+        agent.node.power_off()
+    with open(f'{c.resource().disk.path}', 'r+b') as f:
+        f.write(b'ha')
+    c.wait_pair(connected=0, whole=0)
+    for agent in (c, d):
+        agent.pair(serves=1)
+    c.wait_pair(serves=1)
+    assert c.is_whole_use() and c.lab.read(c, 3) == b'one', 'the last whole state is not back'
+
+
+@pytest.mark.slow
+def test_writes_wait_for_other_site(sites):
+    """Where people want it so writes wait while the other site cannot be reached, and nobody begins to write without it."""
+    a, b, c, d = sites
+    for agent in (a, b):
+        agent.pair(uuid=UUID, link=1, sync=1, wait=1)
+    for agent in (c, d):
+        agent.pair(uuid=UUID, serves=0, link=1, sync=1, wait=1)
+    c.start()
+    a.start()
+    a.wait_pair(serves=1, in_sync=1, frozen=0)
+    c.end(kill=True)
+    c.node.power_off()
+    a.wait_pair(connected=0, frozen=1)
+    a.stop()
+    assert b.run('start', limit=3)[0] is None, 'it begins without the other site'
+    b.stop()
+    for agent in (a, b):
+        agent.pair(link=0, wait=0)  # paused
+    b.start()
+    b.wait_pair(serves=1, frozen=0, ahead=1)
+
+
+@pytest.mark.parametrize('how', ['pause', 'stop'])
+@pytest.mark.slow
+def test_command_hangs_on_other_site(sites, how):
+    """Rule U9c: a program hangs in writes that wait for the other site. A pause and a stop end that wait; writes are not held meanwhile."""
+    a, b, c, d = sites
+    for agent in (a, b):
+        agent.pair(uuid=UUID, link=1, sync=1, wait=1)
+    for agent in (c, d):
+        agent.pair(uuid=UUID, serves=0, link=1, sync=1, wait=1)
+    c.start()
+    a.start()
+    a.wait_pair(serves=1, in_sync=1, frozen=0)
+    c.end(kill=True)
+    c.node.power_off()
+    a.wait_pair(connected=0, frozen=1)
+    assert 'wait' in a.order(HOLD)[1], 'writes that wait are to be held'
+    between = a.node.resources['hf-7-site']
+    with open(f'{a.folder}/7.io-lock', 'w', encoding='ascii') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)  # as dd has it until its write has ended
+        if how == 'pause':
+            a.pair(link=0, wait=0)
+        else:
+            stop = subprocess.Popen(a.command('stop', 'id=7', 'name=db', f'folder={a.folder}'))
+        wait(f'the {how} to end the wait', lambda between=between: a.hear() and not between.frozen)
+        assert a.is_whole_use(), 'a stop beside a program that still works'
+    if how == 'pause':
+        a.wait_pair(serves=1, frozen=0)
+    else:
+        assert stop.wait(PATIENCE) == 0 and not a.is_used(), 'it is not stopped'
+
+
+@pytest.mark.slow
+def test_other_site_lost(sites):
+    """The other site takes over; the first one follows it if it has written nothing since, else only when a person says so."""
+    a, b, c, d = sites
+    for agent in (a, b):
+        agent.pair(uuid=UUID, link=1)
+    for agent in (c, d):
+        agent.pair(uuid=UUID, serves=0, link=1)
+    a.start()
+    c.start()
+    a.wait_pair(in_sync=1)
+    c.wait_pair(in_sync=1)
+    a.lab.write(a, b'one')
+    for agent in (a, b):
+        agent.end(kill=True)
+        agent.node.power_off()
+    c.wait_pair(connected=0, ahead=0)
+    for agent in (c, d):
+        agent.pair(serves=1)
+    c.wait_pair(serves=1, ahead=1)
+    assert c.lab.read(c, 3) == b'one', 'an acknowledged write is missing'
+    c.lab.write(c, b'two')
+    for agent in (a, b):
+        agent.wanted |= {'serves': 0, 'link': 0}
+        agent.watch()
+    for agent in (a, b):
+        agent.wait(copy=WHOLE, in_sync=1)
+    a.start()
+    a.wait_pair(up=1, serves=0, ahead=0)
+    a.pair(link=1)
+    for agent in (a, c):
+        agent.wait_pair(in_sync=1)
+    for agent in (a, c):  # now both are written alone
+        agent.pair(link=0)
+    for agent in (a, c):
+        agent.wait_pair(connected=0)
+    a.pair(serves=1)
+    a.wait_pair(serves=1, ahead=1)
+    a.lab.write(a, b'mine')
+    c.lab.write(c, b'lost')
+    c.pair(serves=0)
+    for agent in (a, c):
+        agent.pair(link=1)
+    for agent in (a, c):
+        agent.wait_pair(split=1, connected=0)
+        agent.pair(link=0)
+    c.pair(discard=1, link=1)
+    a.pair(link=1)
+    a.wait_pair(in_sync=1)
+    c.wait_pair(in_sync=1, ahead=0)
+    assert any('lost-' in name for name in c.node.volumes), 'what was overwritten is not kept'
+    a.pair(serves=0)
+    a.wait_pair(serves=0, in_sync=1)
+    c.pair(serves=1, discard=0)
+    c.wait_pair(serves=1)
+    assert c.lab.read(c, 4) == b'mine', 'the wrong data were kept'
+
+
+@pytest.mark.slow
+def test_undetected_split_brain(sites):
+    """Cut off before it knew that its resync had ended, one site wrote on: DRBD takes it for an old copy of the other. It is kept."""
+    a, b, c, d = sites
+    a.start()
+    for agent in (a, b):
+        agent.pair(uuid=UUID, link=1)
+    for agent in (c, d):
+        agent.pair(uuid=UUID, serves=0, link=1)
+    c.start()
+    for agent in (a, c):
+        agent.wait_pair(in_sync=1)
+    for agent in (a, c):
+        agent.pair(link=0)
+        agent.wait_pair(connected=0)
+    c.pair(serves=1)
+    c.wait_pair(serves=1, ahead=1)
+    a.lab.write(a, b'lost')
+    a.pair(serves=0)
+    a.wait_pair(serves=0)
+    mine, theirs = (agent.node.resources['hf-7-site'].disk for agent in (a, c))
+    mine.current, mine.bitmap, mine.history = theirs.bitmap, mine.current, [0, 0]
+    for agent in (a, c):
+        agent.pair(link=1)
+    for agent in (a, c):
+        agent.wait_pair(in_sync=1)
+    assert any('lost-' in name for name in a.node.volumes), 'what was overwritten is not kept'
+
+
+# ---- commands that fail ----
+
+@pytest.mark.parametrize('how', ['fail', 'lost', pytest.param('late', marks=pytest.mark.slow), 'hang'])
+def test_command_faults(lab, how):
+    """Each command of a start or stop fails, hangs, is late, or its answer is lost: what is said is always true."""
+    a, _ = lab.up()
+    a.end()
+    k, hit = 0, True
+    while hit:
+        k += 1
+        a.node.trouble = (how, a.node.count + k)
+        started = a.run_until_hung('start')
+        hit = a.node.count >= a.node.trouble[1]
+        assert started[0] != 0 or a.is_whole_use(), \
+            f'{how} {k}: started, it says: {started}'
+        a.node.trouble = None
+        a.stop('urgent=true')
+    k, hit = 0, True
+    while hit:
+        k += 1
+        a.start()
+        a.node.trouble = (how, a.node.count + k)
+        stopped = a.run_until_hung('stop', 'urgent=true')
+        hit = a.node.count >= a.node.trouble[1]
+        assert stopped[0] != 0 or not a.is_used(), f'{how} {k}: stopped, it says: {stopped}'
+        a.node.trouble = None
+        a.stop('urgent=true')
+
+
+@pytest.mark.slow
+def test_interrupted_stop(lab):
+    """What a stop has done counts, also if its answer was lost; what it has left is done later, unless somebody has started it since."""
+    a, _ = lab.up()
+    a.end()
+    a.start()
+    a.node.log.clear()
+    a.stop()
+    a.start()
+    a.node.trouble = ('lost', a.node.count + 1 + next(i for i, words in enumerate(a.node.log) if words[:2] == ('dmsetup', 'remove')))
+    a.stop()
+    for again in (True, False):
+        a.start()
+        a.node.trouble = ('hang', a.node.count + 2)
+        assert a.run_until_hung('stop')[0] is None and a.is_used(), 'it did not hang'
+        if again:
+            a.start()
+        a.watch()
+        if again:
+            a.wait(promoted=1)
+            time.sleep(6)  # longer than it takes to be noticed
+            assert a.is_whole_use(), 'what was started again is given up'
+            a.end()
+            a.stop()
+    wait('the rest of its stop', lambda: a.hear() and not a.is_used())

@@ -1,0 +1,274 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Two nodes that run holdfast-volume against the fake DRBD, LVM and device mapper of standin.py.
+
+`Agent` takes the place of holdfastd, so a test decides which replicas are in sync and what DRBD
+may do.
+"""
+import ctypes
+import os
+import select
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+
+from harness import BUILD
+from harness.environment import has_full_root
+from standin import Standin
+
+PROGRAM = f'{BUILD}/bin/holdfast-volume'
+PATIENCE = 60
+SIZE = 8 << 20
+SETTINGS, CLEARANCE, ORDER, PAIR, REPORT, SNAPSHOT, DONE, PAIR_REPORT = range(8)
+IN_USE, KEPT, PURGED = range(3)
+UNKNOWN, NONE, WHOLE, OLD, PARTIAL, FAILED, SPLIT = range(7)
+HOLD, MAKE_SNAPSHOT, GO_ON, REMOVE_SNAPSHOT, DISCARD, KEEP, LET_GO, FIT, MOUNT, CHECK = range(10)
+
+
+# ---- include/volume.h ----
+def struct(name, *fields):
+    types = {'b': ctypes.c_uint8, 'h': ctypes.c_uint16, 'i': ctypes.c_uint32, 'q': ctypes.c_uint64}
+    return type(name, (ctypes.Structure,), {'_fields_': [(n, types.get(t, t)) for n, t in (f.split(':') if isinstance(f, str) else f for f in fields)]})
+
+
+def text(n):
+    return ctypes.c_char * n
+
+
+Side = struct('Side', ('name', text(32)), ('address', ctypes.c_uint8 * 128))
+Settings = struct('Settings', 'kind:b', 'index:b', 'n:b', 'wanted:b', 'id:i', 'bytes:q', ('name', text(32)), ('group', text(64)),
+                  ('pool', text(64)), ('copy', Side * 2), ('secret', text(64)), 'moved:q', 'first:b', 'link:b')
+Clearance = struct('Clearance', 'kind:b', 'id:i', 'number:i', 'change:i', 'go_on:b', 'link:b', 'leaves:b', 'fresh:b')
+Report = struct('Report', 'kind:b', 'copy:b', 'id:i', 'change:i', 'clearance:i', 'promoted:b', 'there:b', 'frozen:b', 'ahead:b', 'connected:b',
+                'in_sync:b', 'percent:b', 'behind_bytes:q', 'left_us:q', 'bytes:q', 'pool_bytes:q', 'pool_free:q', ('problem', text(160)))
+Pair = struct('Pair', 'kind:b', 'serves:b', 'id:i', ('uuid', text(37)), 'first:b', 'link:b', 'sync:b', 'wait:b', 'discard:b',
+              ('secret', text(64)), ('back', text(32)))
+PairReport = struct('PairReport', 'kind:b', 'up:b', 'id:i', 'serves:b', 'connected:b', 'in_sync:b', 'ahead:b', 'written:b', 'whole:b', 'split:b', 'frozen:b',
+                    'back:b', 'percent:b', 'behind_bytes:q', 'left_us:q', 'whole_wall_us:q', ('problem', text(160)))
+Order = struct('Order', 'kind:b', 'what:b', 'id:i', 'number:i', 'force:b', ('name', text(32)), ('path', text(128)))
+Done = struct('Done', 'kind:b', 'number:i', 'good:b', ('problem', text(160)))
+Snapshot = struct('Snapshot', 'kind:b', 'index:b', 'n:b', 'id:i', ('name', text(32)), 'created_wall_us:q', 'bytes:q')
+
+
+class Failure(AssertionError):
+    pass
+
+
+def wait(what, fact):
+    end = time.monotonic() + PATIENCE
+    while not (result := fact()):
+        if time.monotonic() > end:
+            raise Failure(f'timed out waiting for {what}')
+        time.sleep(0.01)
+    return result
+
+
+class Agent:
+    """What holdfastd tells and hears of one volume on one node."""
+
+    def __init__(self, lab, name):
+        self.lab, self.name, self.folder = lab, name, f'{lab.folder}/{name}/run/volumes'
+        self.node = lab.standin.nodes[name]
+        os.makedirs(os.path.dirname(self.folder))
+        self.process = self.socket = self.report = self.paired = None
+        self.wanted = {'serves': 1}  # of the other site
+        self.secret = b'fedcba9876543210'  # between them
+        self.clearances = self.orders = 0
+        self.allowed, self.done, self.snapshots, self.reports = {}, {}, [], []
+
+    def command(self, *args):
+        return ['unshare', '-m', 'sh', '-c', f'{self.node.mounts()} exec "$@"', 'sh', PROGRAM, *args]
+
+    def run(self, action, *words, limit=PATIENCE):
+        """Exit status and what it says; a status of None: it was killed after the limit."""
+        args = self.command(action, 'id=7', 'name=db', f'folder={self.folder}', *words)
+        with subprocess.Popen(args, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True) as p:
+            try:
+                said, _ = p.communicate(timeout=limit)
+                return p.returncode, said.strip()
+            except subprocess.TimeoutExpired:
+                p.kill()
+                return None, 'killed'
+
+    def run_until_hung(self, action, *words):
+        """Like run(), but kills the program as soon as one of its commands hangs."""
+        args, hung = self.command(action, 'id=7', 'name=db', f'folder={self.folder}', *words), self.node.hung
+        with subprocess.Popen(args, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              start_new_session=True) as p:
+            try:
+                wait(f'{action} to end or hang', lambda: p.poll() is not None or self.node.hung > hung)
+                return (None, 'killed') if p.poll() is None else (p.returncode, p.stdout.read().strip())
+            finally:
+                p.kill()
+
+    def start(self, *words):
+        status, said = self.run('start', *words)
+        assert status == 0, f'{self.name}: start: {status}, {said}'
+        assert self.is_used(), f'{self.name}: started, and not in use'
+
+    def start_without(self):
+        """Its device is not to be used."""
+        status, said = self.run('start')
+        assert status == 0 and not self.is_whole_use(), f'{self.name}: start: {status}, {said}'
+
+    def stop(self, *words):
+        status, said = self.run('stop', *words)
+        assert status == 0, f'{self.name}: stop: {status}, {said}'
+        assert not self.is_used(), f'{self.name}: stopped, and still in use'
+
+    def resource(self):
+        return self.node.resources.get('hf-7')
+
+    def is_used(self):
+        r = self.resource()
+        return bool(r and r.role == 'Primary' or 'holdfast-db' in self.node.tops)
+
+    def is_whole_use(self):
+        r = self.resource()
+        return bool(r and r.role == 'Primary' and 'holdfast-db' in self.node.tops and
+                    os.path.islink(f'{self.node.folder}/holdfast/volume/db'))
+
+    # ---- the process ----
+    def watch(self, **settings):
+        self.socket, theirs = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
+        with open(f'{self.lab.folder}/{self.name}.log', 'ab') as log:
+            self.process = subprocess.Popen(self.command('watch', f'folder={self.folder}'), stdin=theirs, stdout=log, stderr=log)
+        theirs.close()
+        self.report = self.paired = None
+        self.configure(**settings)
+        self.pair()
+
+    def end(self, kill=False):
+        if not self.process:
+            return
+        if kill:
+            self.process.kill()
+        self.socket.close()
+        self.process.wait()
+        self.process = None
+
+    def configure(self, wanted=IN_USE, size=SIZE, thin=True, n=1, index=0, volume=7, link=0, moved=0, group=b'vg0'):
+        s = Settings(kind=SETTINGS, n=n, index=index, wanted=wanted, id=volume, bytes=size, name=b'db' if volume == 7 else b'web', group=group, pool=b'pool' if thin else b'',
+                     secret=b'0123456789abcdef', moved=moved, first=self.name == 'n1', link=link + 1)
+        names = [self.name, next(x for x in self.lab.agents if x != self.name)] if n else []
+        for side, name in zip(s.copy, names):
+            side.name = name.encode()
+            address = socket.AF_INET.to_bytes(2, sys.byteorder) + b'\0\0' + socket.inet_aton(f'10.{link}.0.{name[1:]}')
+            ctypes.memmove(side.address, address, len(address))
+        self.socket.send(bytes(s))
+
+    def pair(self, **wanted):
+        """What it is to do with the other site: all as before but for this."""
+        self.wanted |= wanted
+        self.socket.send(bytes(Pair(kind=PAIR, id=7, secret=self.secret, **self.wanted)))
+
+    def wait_pair(self, **facts):
+        def told():
+            for agent in [*self.lab.agents.values(), *(self.lab.other.agents.values() if self.lab.other else ())]:
+                agent.hear()
+            return self.paired and all(getattr(self.paired, k) == v for k, v in facts.items())
+        try:
+            wait(f'{self.name} to tell {facts}', told)
+        except Failure as e:
+            told = {n: getattr(self.paired, n) for n, _ in PairReport._fields_} if self.paired else None
+            raise Failure(f'{e}. It told {told}') from None
+
+    def hear(self):
+        """Takes what there is, and answers reports as the core does. Returns the newest."""
+        while self.process and select.select([self.socket], [], [], 0)[0]:
+            data = self.socket.recv(4096)
+            assert data, f'{self.name}: holdfast-volume watch has ended'
+            if data[0] == REPORT:
+                before, report = self.report, Report.from_buffer_copy(data)
+                if report.id != 7:
+                    continue
+                self.report = report
+                self.reports.append(report)
+                if not before or before.change != self.report.change:
+                    self.answer()
+            elif data[0] == DONE:
+                done = Done.from_buffer_copy(data)
+                self.done[done.number] = (bool(done.good), done.problem.decode())
+            elif data[0] == PAIR_REPORT:
+                self.paired = PairReport.from_buffer_copy(data)
+            elif data[0] == SNAPSHOT:
+                s = Snapshot.from_buffer_copy(data)
+                self.snapshots = self.snapshots[:s.index] + ([s.name.decode()] if s.n else [])
+        return self.report
+
+    def allow(self, **allowed):
+        self.allowed = allowed
+        self.answer()
+
+    def cut_off(self):
+        """It is told so, and has done it."""
+        self.allow(link=0)
+        number = self.clearances
+        wait(f'{self.name} to be cut off', lambda: self.hear().clearance >= number and not self.report.connected)
+
+    def answer(self):
+        if self.allowed and self.report:
+            self.clearances += 1
+            self.socket.send(bytes(Clearance(kind=CLEARANCE, id=7, number=self.clearances, change=self.report.change, **self.allowed)))
+
+    def order(self, what, name='', force=False, volume=7):
+        self.orders += 1
+        self.socket.send(bytes(Order(kind=ORDER, what=what, id=volume, number=self.orders, force=force, name=name.encode())))
+        number = self.orders
+        wait(f'an answer to order {what}', lambda: self.hear() and number in self.done)
+        return self.done[number]
+
+    def is_(self, **facts):
+        r = self.hear()
+        return bool(r and all(getattr(r, k) == v for k, v in facts.items()))
+
+    def wait(self, **facts):
+        def told():
+            for agent in self.lab.agents.values():
+                agent.hear()
+            return self.is_(**facts)
+        try:
+            wait(f'{self.name} to tell {facts}', told)
+        except Failure as e:
+            told = {n: getattr(self.report, n) for n, _ in Report._fields_} if self.report else None
+            raise Failure(f'{e}. It told {told}') from None
+
+
+class Lab:
+    def __init__(self, version):
+        self.folder = tempfile.mkdtemp(prefix='hf-volume-', dir='/tmp')
+        self.standin = Standin(self.folder, ['n1', 'n2'], version, BUILD, loops=has_full_root())
+        self.agents = {}
+        for name in ('n1', 'n2'):
+            self.agents[name] = Agent(self, name)
+        self.allowed = {'link': 1, 'fresh': 1}
+        self.other = None  # site
+
+    def close(self):
+        for agent in self.agents.values():  # pytest shows this if the test has failed
+            print(f'  {agent.name}: the last commands of {len(agent.node.log)}:', *(' '.join(c)[:110] for c in agent.node.log[-16:]), sep='\n    ')
+        for agent in self.agents.values():
+            agent.end()
+        self.standin.close()
+        shutil.rmtree(self.folder, ignore_errors=True)
+
+    def up(self, **settings):
+        """Both copies are there and complete."""
+        for agent in self.agents.values():
+            agent.allowed = self.allowed
+            agent.watch(**settings)
+        for agent in self.agents.values():
+            agent.wait(copy=WHOLE, connected=1, in_sync=1, frozen=0)
+        return self.agents.values()
+
+    def write(self, agent, data):
+        with open(f'{agent.node.folder}/mapper/holdfast-db', 'r+b') as f:
+            f.write(data)
+            f.flush()
+            os.fsync(f.fileno())
+
+    def read(self, agent, n):
+        with open(f'{agent.node.folder}/mapper/holdfast-db', 'rb') as f:
+            return f.read(n)
