@@ -765,6 +765,7 @@ def test_command_hangs_on_other_site(sites, how):
     a.wait_pair(connected=0, frozen=1)
     assert 'wait' in a.order(HOLD)[1], 'writes that wait are to be held'
     between = a.node.resources['hf-7-site']
+    wait('the pending steps', lambda: a.hear() and a.is_idle())  # else see the next test
     with open(f'{a.folder}/7.io-lock', 'w', encoding='ascii') as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # as dd has it until its write has ended
         if how == 'pause':
@@ -777,6 +778,32 @@ def test_command_hangs_on_other_site(sites, how):
         a.wait_pair(serves=1, frozen=0)
     else:
         assert stop.wait(PATIENCE) == 0 and not a.is_used(), 'it is not stopped'
+
+
+@pytest.mark.slow
+@pytest.mark.xfail(raises=TimeoutError,
+                   reason='STEP_ASK waits for the io-lock for 60 s, and STEP_PART waits for STEP_ASK')
+@drbd_8_only
+def test_pause_after_command_hung_before_site_loss(sites):
+    """Rule U9c: a pause also ends the wait if the command took the lock before the site was lost."""
+    a, b, c, d = sites
+    for agent in sites:
+        agent.pair(uuid=UUID, serves=int(agent in (a, b)), link=1, sync=1, wait=1)
+    c.start()
+    a.start()
+    a.wait_pair(serves=1, in_sync=1, frozen=0)
+    between = a.node.resources['hf-7-site']
+    with open(f'{a.folder}/7.io-lock', 'w', encoding='ascii') as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        c.end(kill=True)
+        c.node.power_off()
+        a.wait_pair(connected=0, frozen=1)
+        a.pair(link=0, wait=0)
+        deadline = time.monotonic() + 5
+        while a.hear() and between.frozen:
+            if time.monotonic() > deadline:
+                raise TimeoutError('the pause did not resume the writes')
+            time.sleep(0.05)
 
 
 @pytest.mark.slow

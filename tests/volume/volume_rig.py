@@ -140,6 +140,21 @@ class Agent:
         self.configure(**settings)
         self.pair()
 
+    def is_idle(self):
+        """The watch process sleeps, and its only child is the one that reads DRBD's events."""
+        def read(path):
+            with open(f'/proc/{path}', encoding='utf-8') as f:
+                return f.read()
+
+        def has_step():
+            return any('events2' not in read(f'{child}/cmdline')
+                       for child in read(f'{pid}/task/{pid}/children').split())
+        pid = self.process.pid
+        try:
+            return not has_step() and ') S ' in read(f'{pid}/stat') and not has_step()
+        except (FileNotFoundError, ProcessLookupError):  # a step has just ended
+            return False
+
     def end(self, kill=False):
         if not self.process:
             return
