@@ -44,7 +44,7 @@ REST_LIBS  += $(if $(SAN),-Wl$(comma)--no-as-needed -lcrypt)
 PQ_LIBS    = $(call pkg,--libs libpq) # of holdfast-postgres alone
 EXPAT_LIBS = $(call pkg,--libs expat) # of holdfast-tool
 # Who only builds is told what is missing; all other goals install it.
-TELL      := $(if $(filter-out all install build/%,$(MAKECMDGOALS)),,--tell)
+TELL      := $(if $(filter-out all shipped install build/%,$(MAKECMDGOALS)),,--tell)
 libraries:
 	$(Q)pkg-config --exists $(PKGS) mount blkid gnutls libfreeipmi libmodbus libmicrohttpd expat libcurl libpq 2>/dev/null && \
 	  type clang llvm-strip >/dev/null 2>&1 && [ -e /usr/include/scsi/sg_cmds_extra.h ] || packaging/install-deps $(TELL) build

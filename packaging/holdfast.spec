@@ -41,7 +41,7 @@ Requires:       holdfast >= %{version}-%{release}
 clpstat, clpgrp and others, for scripts that use them.
 
 %build
-make %{?_smp_mflags} all
+make %{?_smp_mflags} shipped
 
 %install
 DESTDIR=%{buildroot} PREFIX=/usr SYSTEM=%{?suse_version:suse}%{!?suse_version:rhel} packaging/install-files

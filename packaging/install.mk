@@ -1,12 +1,16 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# The programs that are installed: all but the simulator. tests/build uses every processor.
+shipped: $(filter-out %/holdfast-sim,$(PROGRAMS))
+build-shipped:
+	+$(Q)tests/build shipped
 install: all ## install below DESTDIR and PREFIX
 	$(Q)DESTDIR=$(DESTDIR) PREFIX=$(PREFIX) BUILD=$(B) packaging/install-files
-deb: all ##! pack the Debian packages into build/
+deb: build-shipped ##! pack the Debian packages into build/
 	$(needs) packages
 	$(Q)BUILD=$(B) packaging/make-deb $(VERSION)
-rpm: all ## pack the packages for RHEL into build/
+rpm: build-shipped ## pack the packages for RHEL into build/
 	$(needs) packages
 	$(Q)BUILD=$(B) packaging/make-rpm $(VERSION)
 packages: ## the packages for Debian 12 and 13, each made there, as an archive for apt: make packages [KEY=ID] [RELEASES=13] (root, 5 min a release)
 	$(Q)KEY=$(KEY) packaging/make-packages $(B)/packages $(RELEASES)
-.PHONY: install deb rpm packages
+.PHONY: shipped build-shipped install deb rpm packages

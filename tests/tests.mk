@@ -157,25 +157,27 @@ quick: ##! build, lint and test what changed: make quick [BASE=main]
 	$(Q)BUILD=$(B) BASE=$(BASE) tests/quick
 
 LAB_TESTS := $(addprefix $(B)/test/test_,kernel_prog kernel_filter netns_kernel netns_kernel_prog story_netns_kernel_beside netns_kernel_life)
-lab: $(PROGRAMS) $(LAB_TESTS) ## BPF programs, watchdogs and what we need of DRBD in virtual machines (root, 20 min)
-	$(Q)tests/lab/lab build --if-needed
-	$(Q)BUILD=$(B) tests/lab/kernel-load
-	$(Q)BUILD=$(B) tests/lab/watchdog
-	$(Q)tests/lab/check-drbd
-check-vm: deb rpm ## the packages under systemd; virtual machines, which fail in turn: services on shared disks and a replicated volume; a cluster from the first command on; two sites (root, 35 min)
-	$(Q)BUILD=$(B) tests/lab/package || [ $$? = 77 ]
-	$(Q)packaging/make-packages $(B)/packages others || [ $$? = 77 ] # a machine of each release: the archive may not have one
-	$(Q)BUILD=$(B) tests/lab/check-vm
-	$(Q)BUILD=$(B) tests/lab/check-setup
-	$(Q)BUILD=$(B) tests/lab/check-sites there_and_back
-	$(Q)BUILD=$(B) tests/lab/check-postgres
-	$(Q)BUILD=$(B) tests/lab/check-ansible made library same_minute only_once
+# $(call pytest_vm,MODULES[,MARKERS]): KEEP=1 reuses running machines and leaves them running.
+pytest_vm = $(call pytest,-v -rs --durations=0 -m "vm$(if $(2), and $(2))" $(1:%=tests/lab/test_vm_%.py))
+check-kernel: $(PROGRAMS) $(LAB_TESTS) ## eBPF programs, watchdogs and DRBD's behaviour in virtual machines (root, 20 min)
+	$(needs) check
+	$(call pytest_vm,bpf watchdog drbd)
+check-vm: deb rpm ## the packages under systemd; power cuts of virtual machines with shared disks and a replicated volume (root, 7 min)
+	$(needs) check
+	$(call pytest_vm,package failover,not slow)
+check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup, two sites, PostgreSQL, Ansible (root, 35 min)
+	$(needs) check
+	$(Q)packaging/make-packages $(B)/packages others || [ $$? = 77 ] # the test that needs them is then skipped
+	$(call pytest_vm,package failover setup sites postgres ansible) -k "not (lost_site or lost_link or test_change or rolling_reboot)"
 check-ansible: deb ## Ansible makes, changes and updates a cluster of virtual machines, which reboot one at a time (root, 10 min)
-	$(Q)BUILD=$(B) tests/lab/check-ansible
+	$(needs) check
+	$(call pytest_vm,ansible)
 check-setup: deb ## from fresh virtual machines to a cluster that grows, changes and shrinks while a client is served (root, 4 min)
-	$(Q)BUILD=$(B) tests/lab/check-setup
+	$(needs) check
+	$(call pytest_vm,setup)
 check-sites: deb ## two sites of two virtual machines each, and a volume that DRBD copies between them; also when one is lost (root, 8 min)
-	$(Q)BUILD=$(B) tests/lab/check-sites
+	$(needs) check
+	$(call pytest_vm,sites)
 soak-volume: deb ## a database on a replicated volume, in virtual machines that fail by chance: make soak-volume [FAULTS=50]
 	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres MORE=postgresql-15 MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(or $(FAULTS),50)
 soak-commands: deb ## commands about volumes in a loop, on virtual machines with one processor: make soak-commands [MINUTES=60]
@@ -203,5 +205,5 @@ check: ##! every test, in about 30 minutes; one part: make check-unit, ...
 	$(Q)BUILD=$(B) tests/check
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
-.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-fresh cmocka quick lab check-vm check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e troubled cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
+.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-fresh cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e troubled cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
 .SECONDARY:

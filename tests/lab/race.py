@@ -5,7 +5,7 @@ import statistics
 import sys
 import time
 
-from service import lab, wait
+from vm_service import lab, wait
 
 REPS = int(os.environ.get('REPS') or 3)
 

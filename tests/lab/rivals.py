@@ -9,7 +9,7 @@ import subprocess
 os.environ['LAB'] = os.environ.get('LAB', '/tmp/lab') + '-bench'
 
 from race import REPS, measure, say  # noqa: E402
-from service import HERE, NODES, Client, guest, install, lab, on_both, wait  # noqa: E402
+from vm_service import HERE, NODES, Client, guest, install, lab, on_both, wait  # noqa: E402
 
 ADDRESS = '10.77.0.201'
 FOLDER = '/srv/shared'

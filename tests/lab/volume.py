@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What check-vm, soak-volume and bench-volume share: a replicated volume in two machines, which fence each other."""
+"""What vm_failover.py, soak-volume and bench-volume share: a replicated volume in two machines, which fence each other."""
 import json
 
-from service import NODES, each, guest, lab, start_cluster, together, wait
+from vm_service import NODES, each, guest, lab, start_cluster, together, wait
 
 VOLUME = '/dev/holdfast/volume/data'
 COPIES = 2

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The PostgreSQL that soak-volume and bench-database have on a replicated volume: `database.service`."""
-from service import on_both
+from vm_service import on_both
 
 BIN = '/usr/lib/postgresql/15/bin/'
 POSTGRES = """data_directory = '/srv/database/main'

@@ -1,17 +1,15 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Two sites of two real machines each, and a volume that DRBD copies from one to the other.
-
-  check-sites                 all cases, on new machines, which it takes down again (`make check-sites`)
-  check-sites --keep [CASE]   on the machines that are up, or new ones, and leaves them up
 """
 import json
 import os
-import sys
 
-from cases import Cases
-from service import Failure, guest, install, lab, wait
+import pytest
+
+from vm_service import guest, install, lab, wait
 from volume import SECRET, STORAGE, VOLUME, fenced
+
+pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
 SITES = {'tokyo': (1, 2), 'osaka': (3, 4)}
 CONFIG = """cluster = { name = "%s"; takeover = "fence"; detection_time = "5s"; flap_limit = 8; };
@@ -53,6 +51,12 @@ def switch(site, how=''):
     return wait_used(site)
 
 
+@pytest.fixture(scope='module', autouse=True)
+def cluster(machines):
+    machines.diagnostics += '; holdfast volume list'
+    machines.start(4, set_up)
+
+
 def set_up():
     for site, nodes in SITES.items():
         install(nodes)
@@ -70,23 +74,21 @@ def set_up():
     guest(4, f'echo {key} | holdfast volume pair data --key --overwrite --wait')
 
 
-def begin():
-    """Tokyo has it."""
+@pytest.fixture(autouse=True)
+def active_in_tokyo():
     wait_pair('active')
     if not used_on('tokyo'):
         switch('tokyo')
         wait_pair('active')
 
 
-def there_and_back():
-    """what is written at one site is read at the other, and back"""
+def test_there_and_back():
+    """What is written at one site is read at the other, and back"""
     for site, other in (('osaka', 'tokyo'), ('tokyo', 'osaka')):
         owner = switch(site)
-        if used_on(other):
-            raise Failure('both sites use it')
+        assert not used_on(other), 'both sites use it'
         found = guest(owner, f'mount {VOLUME} /mnt && cat /mnt/letter && echo from {site} >/mnt/letter && umount /mnt').strip()
-        if found != f'from {other}':
-            raise Failure(f'{site} has read "{found}"')
+        assert found == f'from {other}', f'{site} has read "{found}"'
         wait_pair('active')
 
 
@@ -104,8 +106,7 @@ def lose_tokyo(mode, more=0):
         with open(told, encoding='ascii') as f:
             return int(f.read() or 0)
     wait('numbers to be written', lambda: os.path.exists(told) and last() > 100)
-    if 'Connected ->' in guest(owner, 'dmesg'):
-        raise Failure('the link was cut for the other mode')
+    assert 'Connected ->' not in guest(owner, 'dmesg'), 'the link was cut for the other mode'
     if more:
         lab.cut(owner, 0, 'drop')
         wait_pair('cut', ['tokyo'])  # until then it writes for both
@@ -116,8 +117,8 @@ def lose_tokyo(mode, more=0):
         wait('osaka to miss tokyo', lambda: json.loads(guest(3, 'holdfast site list --json'))['sites'][0]['state'] == 'disconnected')
     heir = switch('osaka', '--accept-data-loss')
     found = [int(n) for n in guest(heir, f'mount {VOLUME} /mnt && cat /mnt/numbers && umount /mnt').split()]
-    if found != list(range(1, len(found) + 1)):
-        raise Failure(f'osaka has {len(found)} numbers, and not from the first to the last')
+    assert found == list(range(1, len(found) + 1)), \
+        f'osaka has {len(found)} numbers, and not from the first to the last'
     acknowledged = last()
     os.unlink(told)
     lab.mend(owner, 0)
@@ -126,29 +127,22 @@ def lose_tokyo(mode, more=0):
     return len(found), acknowledged
 
 
-def lost_site():
-    """a site loses its power while it writes in mode Sync: the other one has every acknowledged write, and the first one becomes its copy"""
+def test_lost_site():
+    """A site loses its power while it writes in mode Sync: the other one has every acknowledged write, and the first one becomes its copy"""
     found, acknowledged = lose_tokyo('Sync')
-    if found < acknowledged:
-        raise Failure(f'{acknowledged - found} of {acknowledged} acknowledged numbers are lost')
+    assert found >= acknowledged, \
+        f'{acknowledged - found} of {acknowledged} acknowledged numbers are lost'
     wait_pair('active')
-    if used_on('tokyo'):
-        raise Failure('both sites use it')
+    assert not used_on('tokyo'), 'both sites use it'
 
 
-def lost_link():
-    """in mode Async a site loses its link, goes on, and loses its power: the other one says what it lacks; of two states a person chooses"""
+def test_lost_link():
+    """In mode Async a site loses its link, goes on, and loses its power: the other one says what it lacks; of two states a person chooses"""
     found, acknowledged = lose_tokyo('Async', more=50)
-    if found >= acknowledged:
-        raise Failure('nothing was written without the other site')
+    assert found < acknowledged, 'nothing was written without the other site'
     wait_pair('split')
     guest(3, 'holdfast volume heal data --keep osaka --wait')
     wait_pair('active')
-    if used_on('tokyo'):
-        raise Failure('both sites use it')
-    if 'The copy lacks at least the last' not in guest(1, 'holdfast events -n 400'):
-        raise Failure('nobody has said what the copy lacked')
-
-
-if __name__ == '__main__':
-    sys.exit(Cases((there_and_back, lost_site, lost_link), set_up, begin, 'holdfast status --long; holdfast volume list; holdfast events -n 40', machines=4).main())
+    assert not used_on('tokyo'), 'both sites use it'
+    assert 'The copy lacks at least the last' in guest(1, 'holdfast events -n 400'), \
+        'nobody has said what the copy lacked'

@@ -1,24 +1,21 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The agent's watchdog on real drivers: the i6300esb of QEMU and softdog, in a Debian VM.
-
-Part of `make lab`. It boots a virtual machine if none is up, and skips (77) where there is no image.
-  make && tests/lab/watchdog [i6300esb|softdog...]
-"""
-import importlib.machinery
-import importlib.util
+"""The agent's watchdog on real drivers: the i6300esb of QEMU and softdog, in a Debian VM."""
 import json
 import os
 import re
 import socket
 import subprocess
-import sys
 import threading
 import time
 
-os.chdir(os.path.join(os.path.dirname(os.path.abspath(__file__)), '../..'))
-BUILD = os.environ.get('BUILD', 'build')
-TOOL = 'tests/lab/lab'
+import pytest
+
+from harness import BUILD, TOP
+from vm_service import lab
+
+pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800),
+              pytest.mark.parametrize('driver', ['i6300esb', 'softdog'])]
+
 TIMEOUT = 5  # s
 CRASH_TIMEOUT = 30
 SERVICE = 'holdfast'
@@ -28,28 +25,11 @@ nodes = ( { name = "vm1"; links = [ "10.77.0.1" ]; } );
 groups = ( { name = "g"; nodes = [ "vm1" ]; resources = ( { type = "exec"; name = "r"; start = [ "/bin/true" ]; stop = [ "/bin/true" ]; } ); } );
 """
 HOLD = 'import os,time; f = os.open("%s", 1)\nwhile os.write(f, b"x"): time.sleep(1)'
-failed = []
 
 
-def skip(why):
-    print(f'watchdog: SKIPPED: {why}', file=sys.stderr)
-    sys.exit(77)
-
-
-def load_lab():
-    loader = importlib.machinery.SourceFileLoader('lab', TOOL)
-    module = importlib.util.module_from_spec(importlib.util.spec_from_loader('lab', loader))
-    loader.exec_module(module)
-    if not os.path.isdir(module.CACHE):
-        skip(f'no image; build it with: {TOOL} build')
-    return module
-
-
-lab = load_lab()
-
-
-def tool(*args, limit=300):
-    return subprocess.run([TOOL, *args], capture_output=True, text=True, timeout=limit, check=False, stdin=subprocess.DEVNULL)
+@pytest.fixture(scope='module', autouse=True)
+def machine(machines):
+    machines.start(1, install, ['san=0'], needs_package=False)
 
 
 def guest(command, limit=60, check=True):
@@ -60,10 +40,10 @@ def guest(command, limit=60, check=True):
     return text
 
 
-def step(device, what, ok, detail=''):
-    print(f'{device:9} {what:72} {"ok  " if ok else "FAIL"} {detail}', flush=True)
-    if not ok:
-        failed.append(what)
+def step(what, ok, detail=''):
+    __tracebackhide__ = True
+    print(what, detail)
+    assert ok, f'{what}: {detail}'
 
 
 def wait(condition, limit=30.0):
@@ -119,10 +99,8 @@ def install():
                            (f'{BUILD}/bin/holdfast-work', '/usr/sbin/holdfast-work'),
                            (f'{BUILD}/bin/holdfast-once', '/usr/sbin/holdfast-once'),
                            (library, f'/usr/lib/x86_64-linux-gnu/{os.path.basename(library)}'),
-                           ('packaging/holdfast.service', '/etc/systemd/system/holdfast.service')):
-        r = tool('put', '1', os.path.realpath(source), target)
-        if r.returncode:
-            raise RuntimeError(f'put {source}: {r.stderr}')
+                           (f'{TOP}/packaging/holdfast.service', '/etc/systemd/system/holdfast.service')):
+        lab.put(1, os.path.realpath(source), target)
     guest('chmod 755 /usr/sbin/holdfast* /usr/bin/holdfast; ldconfig; [ -e /etc/holdfast/key ] || holdfast keygen /etc/holdfast/key; '
           'systemctl daemon-reload; sync')
 
@@ -159,27 +137,27 @@ def boot_id():
     return guest('cat /proc/sys/kernel/random/boot_id')
 
 
-def try_driver(driver):
+def test_watchdog(driver):
     up()
     device, boot = device_of(driver), boot_id()
     start(device)
     said = journal()
-    step(driver, f'armed on /dev/{device}', state(device).startswith(f'active {TIMEOUT}') and 'does not respond for' in said,
+    step(f'armed on /dev/{device}', state(device).startswith(f'active {TIMEOUT}') and 'does not respond for' in said,
          next((line for line in said.splitlines() if 'does not respond for' in line), said[-300:]))
     time.sleep(2 * TIMEOUT)
-    step(driver, f'{2 * TIMEOUT} s later it has not been reset', boot_id() == boot and agent_pid(), state(device))
+    step(f'{2 * TIMEOUT} s later it has not been reset', boot_id() == boot and agent_pid(), state(device))
 
     guest(f'systemctl stop {SERVICE}')
-    step(driver, 'orderly stop: disarmed', state(device).startswith('inactive'), state(device))
+    step('orderly stop: disarmed', state(device).startswith('inactive'), state(device))
     time.sleep(TIMEOUT + 2)
-    step(driver, f'{TIMEOUT + 2} s later it has not been reset', boot_id() == boot)
+    step(f'{TIMEOUT + 2} s later it has not been reset', boot_id() == boot)
 
     guest(f'(setsid python3 -c \'{HOLD % ("/dev/" + device)}\' >/dev/null 2>&1 & echo $! >/tmp/holder)')
     held = wait(lambda: state(device).startswith('active'))
     holder = guest('pgrep -f os.open.*watchdog | head -1')
     start(device)
     words = f'/dev/{device} is in use by python3 (pid {holder})'
-    step(driver, 'held by another process: refused, with its name', held and words in journal(),
+    step('held by another process: refused, with its name', held and words in journal(),
          next((x for x in journal().splitlines() if 'in use by' in x), journal()[-300:]))
     guest(f'systemctl stop {SERVICE}')
     # it says no good-bye: its driver would reset the machine
@@ -194,55 +172,28 @@ def try_driver(driver):
     after = time.monotonic()
     at = resets.wait()
     first = resets.fired or at
-    step(driver, 'agent frozen (SIGSTOP): reset', at is not None and first - after < TIMEOUT + 3,
+    step('agent frozen (SIGSTOP): reset', at is not None and first - after < TIMEOUT + 3,
          at and f'{"device fired" if resets.fired else "reset"} {first - after:.2f} to {first - before:.2f} s after the freeze; '
                 + (f'reset seen {at - first:.2f} s later' if resets.fired else ''))
     lab.wait(1)
-    step(driver, 'it has booted anew', boot_id() != boot)
+    step('it has booted anew', boot_id() != boot)
 
 
-def try_crash(driver):
+def test_agent_crash(driver):
     """The service manager keeps the device open and starts the next agent, which takes a while in such a VM."""
     up()
     device, boot = device_of(driver), boot_id()
     start(device, CRASH_TIMEOUT)
     pid = agent_pid()
     guest(f'kill -KILL {pid}')
-    step(driver, 'kill -9: ticks on', state(device).startswith('active'), state(device))
+    step('kill -9: ticks on', state(device).startswith('active'), state(device))
 
     def taken():
         return next((x for x in journal().splitlines() if f'/dev/{device}, ' in x and 'taken over' in x), None)
 
     came = wait(lambda: agent_pid() not in (0, pid) and taken())
-    step(driver, 'the next agent takes it over', came, taken())
+    step('the next agent takes it over', came, taken())
     time.sleep(CRASH_TIMEOUT + 2)
-    step(driver, f'{CRASH_TIMEOUT + 2} s later it has not been reset', boot_id() == boot, state(device))
+    step(f'{CRASH_TIMEOUT + 2} s later it has not been reset', boot_id() == boot, state(device))
     guest(f'systemctl stop {SERVICE}')
-    step(driver, 'orderly stop: disarmed', state(device).startswith('inactive'), state(device))
-
-
-def main():
-    started = False
-    if tool('run', '1', 'true', limit=60).returncode:
-        print('watchdog: starting a VM', file=sys.stderr)
-        started = True
-        r = tool('up', '1', 'san=0', limit=500)
-        if r.returncode:
-            print(f'watchdog: the VM does not come up: {r.stderr}', file=sys.stderr)
-            return 1
-    try:
-        up()
-        install()
-        for driver in sys.argv[1:] or ('i6300esb', 'softdog'):
-            try_driver(driver)
-        for driver in sys.argv[1:] or ('i6300esb', 'softdog'):
-            try_crash(driver)
-    finally:
-        if started:
-            tool('down', limit=60)
-    print(f'{len(failed)} failed')
-    return 1 if failed else 0
-
-
-if __name__ == '__main__':
-    sys.exit(main())
+    step('orderly stop: disarmed', state(device).startswith('inactive'), state(device))

@@ -145,6 +145,7 @@ class Client(threading.Thread):
         super().__init__(daemon=True)
         self.address = address
         self.link = None
+        self.stopped = False
         self.first = time.time_ns() // 10**6  # no number of an earlier client
         self.acknowledged = []  # (when, by whom) of the first number and those that follow
         self.start()
@@ -153,7 +154,7 @@ class Client(threading.Thread):
         with open(f'/run/netns/{lab.NS}', encoding='ascii') as space:  # of this thread alone
             if ctypes.CDLL(None, use_errno=True).setns(space.fileno(), 0x40000000) < 0:
                 raise OSError(ctypes.get_errno(), 'setns')
-        while True:
+        while not self.stopped:
             try:
                 self.link = self.link or self.connect()
                 node = self.ask(self.first + len(self.acknowledged))
@@ -164,6 +165,11 @@ class Client(threading.Thread):
             if node:
                 self.acknowledged.append((time.monotonic(), node))
             time.sleep(0.05)
+        self.hang_up()
+
+    def stop(self):
+        self.stopped = True
+        self.join()
 
     def connect(self):
         service = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)

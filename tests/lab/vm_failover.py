@@ -1,21 +1,13 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Two real machines, a disk that both reach, an iSCSI target and a replicated volume: whatever fails, one of them serves, and no data is lost.
-
-  check-vm               all of it, on new machines, which it takes down again (`make check-vm`)
-  check-vm --keep CASE...  on the machines that are up, or new ones, and leaves them up
 
 Each machine fails as its case says. A client goes on to write numbers through a floating IP into files on the disk (`ledger`). The other
 machine must take over with every number that was acknowledged, and nothing may be written to the disk by the former owner from then on.
 """
 import collections
-import os
-import signal
-import subprocess
-import sys
 import time
 
-from service import HERE, Client, Failure, each, guest, healthy, install, lab, on_both, packages, start_cluster, tell_more, together, wait
+from vm_service import each, guest, healthy, install, lab, start_cluster, together, wait
 from volume import complete, FENCED_NODES, SECRET, STORAGE, VOLUME, make_volume
 
 TARGET = 3
@@ -40,10 +32,6 @@ GROUP = """{ name = "%(name)s"; resources = ( %(first)s
   { type = "disk"; name = "%(name)s-disk"; device = "%(device)s"; mount_point = "/srv/%(name)s"; %(more)s },
   { type = "exec"; name = "%(name)s-ledger"; depends = [ "%(name)s-ip", "%(name)s-disk" ]; stop = [ "/bin/true" ];
     start = [ "/usr/bin/setsid", "--fork", "/usr/local/sbin/ledger", "/srv/%(name)s", "%(address)s" ]; } ); }"""
-
-
-def say(what, text):
-    print(f'check-vm: {what:14} {text}', flush=True)
 
 
 def verify(lines, acknowledged):
@@ -203,12 +191,12 @@ def judge_upgrade(name, client, silence):
     guest(FIRST, f'holdfast group move {name} vm{FIRST} --wait')
     wait(f'{name} to be served by the upgraded machine', lambda: client.served_since(time.monotonic() - 1) == [f'vm{FIRST}'])
     planned = client.silence(since)
-    say('', f'{name} was away for {silence:.1f} s for the upgrade, and for {planned:.1f} s when it was moved by command')
+    print(f'{name} was away for {silence:.1f} s for the upgrade, and for {planned:.1f} s when it was moved by command')
     return '' if silence < 2 * planned + 5 else f'{name} was away for {silence:.0f} s, and for {planned:.0f} s when it was moved by command'
 
 
 def run_case(name, clients):
-    case, begin = CASES[name], time.monotonic()
+    case = CASES[name]
     before = owners()
     owner = FIRST if case.fault is upgrade else next(iter(before.values()))
     for other in {g for g in before if before[g] != owner}:
@@ -228,72 +216,6 @@ def run_case(name, clients):
         wait('both copies to be complete', complete)
         wrong += [w for w in (judge_upgrade(s, clients[s], silences[s]) for s in before) if w]
     wrong += [f'{s} has moved' for s in case.stay if clients[s].served_since(since) != [f'vm{owner}']]
-    if wrong:
-        raise Failure('; '.join(wrong))
+    assert not wrong, '; '.join(wrong)
     gone = ', '.join(f'{s} {seconds:.0f} s' for s, seconds in silences.items())
-    say(name, f'ok      the owner {case.what}; without service: {gone} [{time.monotonic() - begin:.0f} s]')
-
-
-def run(names):
-    clients = {name: Client(address) for name, address in ADDRESS.items()}
-    passed, cluster = 0, None
-    for name in names:
-        try:
-            if CASES[name].cluster != cluster:
-                cluster = CASES[name].cluster
-                start(cluster)
-            run_case(name, clients)
-            passed += 1
-        except (Failure, lab.Fail) as error:
-            tell_more()
-            say(name, f'FAILED  {error}')
-            break  # nobody knows what state the machines are in
-    left = len(names) - passed - 1
-    if left > 0:
-        say('', f'{left} more cases were not tried')
-    print(f'{passed} passed, {len(names) - passed} failed')
-    return 0 if passed == len(names) else 1
-
-
-def main():
-    keep = '--keep' in sys.argv
-    cases = [a for a in sys.argv[1:] if a != '--keep'] or list(CASES)
-    unknown = [c for c in cases if c not in CASES]
-    if unknown or os.geteuid():
-        print(f'check-vm: {"there is no case " + unknown[0] if unknown else "run as root"}', file=sys.stderr)
-        return 64 if unknown else 77
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))  # the machines are taken down on the way out
-    if not keep:
-        lab.down()  # what a killed run has left
-    try:
-        if not lab.vms():
-            begin = time.monotonic()
-            for release in RELEASES[:]:
-                if not packages(release=release):
-                    say('machines', f'none with Debian {release}: there is no package for it. To make it: make packages RELEASES={release}')
-                    RELEASES.remove(release)
-                    continue
-                built = subprocess.run([HERE + '/lab', 'build', '--if-needed', release], check=False).returncode
-                if built == 77:  # it has said why
-                    RELEASES.remove(release)
-                elif built:
-                    raise Failure(f'there is no image for machines with Debian {release}')
-            if not RELEASES:
-                return 0
-            if len(RELEASES) == 1:
-                cases = [c for c in cases if CASES[c].fault is not upgrade]
-            say('machines', f'are started and prepared in a minute or two; then each of {len(cases)} cases takes about half a minute')
-            lab.up(3, 'san=0', 'data=512M', 'release=' + ','.join(RELEASES))
-            set_up()
-            say('machines', f'ready after {time.monotonic() - begin:.0f} s')
-        return run(cases)
-    except (Failure, lab.Fail) as error:
-        print(f'check-vm: {error}\n0 passed, {len(cases)} failed')
-        return 1
-    finally:
-        if not keep:
-            lab.down()
-
-
-if __name__ == '__main__':
-    sys.exit(main())
+    print(f'the owner {case.what}; without service: {gone}')

@@ -1,20 +1,18 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """From fresh machines to a cluster, and what its administrators do with it while a client is served.
-
-  check-setup                 all cases, on new machines, which it takes down again (part of `make check-vm`)
-  check-setup --keep [CASE]   on the machines that are up, or new ones, and leaves them up
 """
 import contextlib
 import json
 import re
 import signal
 import subprocess
-import sys
 
-from cases import Cases
-from service import Failure, guest, lab, package, wait
+import pytest
+
+from vm_service import guest, lab, package, wait
 from volume import SECRET, fence_devices
+
+pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
 MACHINES = (1, 2, 3)
 ADDRESS = '10.77.0.100'
@@ -39,6 +37,11 @@ JOIN = re.compile(r'holdfast join (\S+)\s+It asks for this code: (\S+)')
 def install(i):
     lab.put(i, package(), '/root/holdfast.deb')
     guest(i, 'dpkg -i /root/holdfast.deb')
+
+
+@pytest.fixture(scope='module', autouse=True)
+def cluster(machines):
+    machines.start(len(MACHINES), set_up)
 
 
 def set_up():
@@ -74,8 +77,7 @@ def bring_in(i, command):
     address, code = wait('a code', lambda: JOIN.search(guest(1, 'cat /root/said'))).groups()
     guest(i, f'echo {code} | holdfast join {address} --yes')
     said = wait('the first machine to be ready', lambda: re.search(r'(?s).*exit (\d+)$', guest(1, 'cat /root/said').strip()))
-    if said.group(1) != '0':
-        raise Failure(f'{command}: {said.group(0)}')
+    assert said.group(1) == '0', f'{command}: {said.group(0)}'
 
 
 @contextlib.contextmanager
@@ -89,9 +91,8 @@ def served(restart=False):
             sent, answered = map(int, re.search(r'(\d+) packets transmitted, (\d+) received', ping.communicate()[0]).groups())
     if sent < 2 or answered < sent - 1:  # the last one may be under way
         lost = f'{sent - answered} of {sent} pings had no answer'
-        if sent < 2 or not restart or (sent - answered) * APART > EMULATED:
-            raise Failure(lost)
-        print(f'check-setup: {lost}, as agents start slowly here', flush=True)
+        assert sent >= 2 and restart and (sent - answered) * APART <= EMULATED, lost
+        print(f'{lost}, as agents start slowly here', flush=True)
 
 
 def answers():
@@ -106,25 +107,24 @@ def apply(change):
 
 # ---- the cases, each on what the last one has left ----
 
-def two_commands():
-    """two fresh machines are a cluster with a floating IP after one command on each"""
+def test_two_commands():
+    """Two fresh machines are a cluster with a floating IP after one command on each"""
     bring_in(2, f'holdfast setup --yes --ip {ADDRESS}/24 --arbiter 10.77.0.254')
     wait_members(1, 2)
     with served():
         guest(1, 'holdfast config check /etc/holdfast/holdfast.conf')
 
 
-def known_commands():
-    """who knows CLUSTERPRO X finds its commands"""
+def test_compat_commands():
+    """Who knows CLUSTERPRO X finds its commands"""
     lab.put(1, package('holdfast-compat'), '/root/compat.deb')
     guest(1, 'dpkg -i /root/compat.deb')
     owner = guest(1, 'clpgrp -n main').strip()
-    if owner not in ('vm1', 'vm2') or owner not in guest(1, 'clpstat'):
-        raise Failure(f'clpgrp -n says "{owner}"')
+    assert owner in ('vm1', 'vm2') and owner in guest(1, 'clpstat'), f'clpgrp -n says "{owner}"'
 
 
-def one_more():
-    """a third machine comes in while a client is served"""
+def test_add_node():
+    """A third machine comes in while a client is served"""
     with served():  # with the short times of setup each emulated machine needs up to half a processor when idle: three starve on two
         apply(lambda text: re.sub(r'detection_time = "\w+"', f'detection_time = "1s"; stall_timeout = "{EMULATED}s"', text))
     with served(restart=True):
@@ -132,8 +132,8 @@ def one_more():
         wait_members(1, 2, 3)
 
 
-def fenced():
-    """takeover changes to fencing while a client is served; the owner loses its power, and another one answers"""
+def test_enable_fencing():
+    """Takeover changes to fencing while a client is served; the owner loses its power, and another one answers"""
     with served(restart=True):
         apply(lambda text: re.sub(r'name = "vm(\d)";', r'name = "vm\1"; fence = ( { devices = "bmc\1"; } );', text).replace(
             'cluster = {', fence_devices(MACHINES) + '\ncluster = {\n takeover = "fence";', 1))
@@ -155,7 +155,7 @@ def wait_copies(i, state):
     wait(f'{state} at vm{i}', lambda: guest(i, 'drbdadm dstate r0', check=False).strip() == state)
 
 
-def own_drbd():
+def test_external_drbd():
     """DRBD that is no volume of Holdfast goes on without the other copy when that is marked as old, or its node is off"""
     for i in (1, 2):
         guest(i, f'''cat >/etc/drbd.conf <<'END'
@@ -172,23 +172,22 @@ modprobe drbd && drbdadm create-md --force r0 && drbdadm up r0''')
     wait_copies(1, 'UpToDate/UpToDate')
     lab.power(1, 'off')
     guest(2, 'until drbdadm primary r0; do sleep 0.5; done')  # it refuses until it has noticed: start_retries
-    if guest(2, 'head -c 5 /dev/drbd0') != 'first':
-        raise Failure('what was acknowledged is not there')
+    assert guest(2, 'head -c 5 /dev/drbd0') == 'first', 'what was acknowledged is not there'
     write(2, 'second')
     lab.power(1, 'on')  # if Holdfast has not done so
     wait_members(1, 2, 3)
     guest(2, 'drbdadm down r0')
 
 
-def one_less():
-    """a machine leaves for good while a client is served"""
+def test_remove_node():
+    """A machine leaves for good while a client is served"""
     with served(restart=True):
         guest(1, 'holdfast node remove vm3 --yes')
         wait_members(1, 2)
 
 
-def replaced():
-    """a machine is lost, and a new one takes its place"""
+def test_replace_node():
+    """A machine is lost, and a new one takes its place"""
     lab.power(2, 'off')
     lab.renew(2)
     wait('another node to answer', answers)
@@ -197,7 +196,3 @@ def replaced():
     with served(restart=True):
         bring_in(2, 'holdfast node replace vm2')
         wait_members(1, 2)
-
-
-if __name__ == '__main__':
-    sys.exit(Cases((two_commands, known_commands, one_more, fenced, own_drbd, one_less, replaced), set_up, lambda: None, 'holdfast status --long; holdfast events -n 40', machines=3).main())

@@ -1,17 +1,15 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What docs/volumes.md takes for granted of DRBD 8.4 and device-mapper, tried on two real machines without Holdfast.
 
-  check-drbd               all of it, on new machines, which it takes down again (part of `make check-vm`)
-  check-drbd --keep CASE...  on the machines that are up, or new ones, and leaves them up
-
 Each case begins with two copies that are the same; what it does with them is what holdfast-volume does.
 """
-import sys
 import time
 
-from cases import Cases
-from service import Failure, guest, lab, on_both
+import pytest
+
+from vm_service import guest, lab, on_both
+
+pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
 SECTORS = 120000  # of what is used; the volume has room for the metadata of two layers
 FILES = {'/root/volumes.res': """global { usage-count no; }
@@ -72,13 +70,11 @@ def on(i, command):
 def expect(i, command, code):
     """It fails with just this exit status."""
     got = on(i, f'({command}) >/dev/null 2>&1; echo $?')
-    if got != str(code):
-        raise Failure(f'vm{i}: {command}: exit status {got}, not {code}')
+    assert got == str(code), f'vm{i}: {command}: exit status {got}, not {code}'
 
 
 def same(what, a, b):
-    if a != b:
-        raise Failure(f'{what}: {a!r} and {b!r}')
+    assert a == b, f'{what}: {a!r} and {b!r}'
 
 
 def cut():
@@ -96,6 +92,12 @@ def complete():
 
 # ---- the machines ----
 
+@pytest.fixture(scope='module', autouse=True)
+def cluster(machines):
+    machines.diagnostics = 'cat /run/asked; drbdsetup status all --verbose'
+    machines.start(2, set_up, needs_package=False)
+
+
 def set_up():
     for path, text in FILES.items():
         on_both(f"cat >{path} <<'END'\n{text}END\nchmod +x {path}")
@@ -104,7 +106,8 @@ def set_up():
             'vgcreate -q vg0 $(readlink -f /dev/disk/by-id/virtio-data) && lvcreate -q -y -Wn -Zn -n db -L 64M vg0')
 
 
-def begin():
+@pytest.fixture(autouse=True)
+def new_replicas():
     """Two new copies, connected and the same."""
     lab.mend(1, 0)
     on_both(TOOLS + 'rm -f /run/answer.* /run/asked; pkill writer; drbd down db; drbd create-md --force db && attach db && drbd connect db')
@@ -114,7 +117,7 @@ def begin():
 
 # ---- the cases ----
 
-def frozen():
+def test_frozen():
     """U2: a promoted copy that loses the other one acknowledges nothing, and goes on when that is back"""
     on(1, 'use && write_to /dev/mapper/top')
     cut()
@@ -125,7 +128,7 @@ def frozen():
     complete()
 
 
-def leave():
+def test_leave():
     """U4: frozen, it can be cut off for good and told to go on alone; later the other one is brought up to date"""
     on(1, 'use && write_to /dev/mapper/top')
     cut()
@@ -134,7 +137,7 @@ def leave():
     complete()
 
 
-def thaw():
+def test_thaw():
     """U8: a frozen copy that meets one which was attached anew acknowledges what waits, before that one has it"""
     on(1, 'use && write_to /dev/mapper/top')
     cut()
@@ -149,7 +152,7 @@ def thaw():
     complete()
 
 
-def stop():
+def test_stop():
     """U7: a frozen volume is stopped, while the other node uses it; what only the old disk has is overwritten"""
     on(1, 'use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && write_to /srv/numbers')
     cut()
@@ -168,7 +171,7 @@ def let_go(how):
         await eval "! pgrep -x writer"; {how} && drbd secondary db && drbd down db && attach db''')
 
 
-def holder():
+def test_holder():
     """U7: who does not let go keeps a device that only gives errors; and U8: the last that was promoted is copied from"""
     on(1, '''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && truncate -s 4M /srv/disk && losetup -f /srv/disk
         write_to /srv/numbers''')
@@ -185,7 +188,7 @@ def holder():
     complete()
 
 
-def promote():
+def test_promote():
     """U6: who may be promoted, and a split that DRBD leaves to us"""
     on(1, 'drbd primary db')
     expect(2, 'drbdsetup primary 7207', 11)
@@ -200,9 +203,9 @@ def promote():
     complete()
 
 
-def below():
+def test_below():
     """U1: a layer is put below a mounted file system, and taken away again"""
-    on(1, f'''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && write_to /srv/numbers
+    on(1, '''use && mkfs.ext4 -q /dev/mapper/top && mount /dev/mapper/top /srv && write_to /srv/numbers
         dmsetup create below --table "0 $(blockdev --getsz /dev/drbd7207) linear /dev/drbd7207 0"
         drbd create-md --force site && attach site && drbd primary --force site && layer /dev/drbd7307 && more && echo new >/srv/new && sync
         dmsetup deps top | grep -q 7307 && layer /dev/drbd7207 && more && drbd secondary site && drbd down site && dmsetup remove below
@@ -210,7 +213,7 @@ def below():
     complete()
 
 
-def relay():
+def test_relay():
     """Y3: both connections of DRBD go through a relay at 127.0.0.1, and a relay that ends holds up no write"""
     calls = {1: (7602, 7601, 2), 2: (7601, 7602, 1)}
     for i, (other, own, peer) in calls.items():
@@ -229,7 +232,7 @@ def disk_below(i, table):
         dmsetup reload vg0-db --table "0 $2 {table.format('$(cat /run/disk)')}" && dmsetup suspend vg0-db && dmsetup resume vg0-db''')
 
 
-def flush():
+def test_flush():
     """U15: fsync waits for the other copy to have the data, and not for its disk to have flushed them"""
     on(1, 'use')
     disk_below(2, 'delay {0} 0 {0} 0 {0} 5000')
@@ -241,12 +244,11 @@ os.pwrite(volume, mmap.mmap(-1, 4096), 0)
 os.fsync(volume)
 print(time.monotonic() - begin)'""")
     disk_below(2, 'linear {0}')
-    if float(took) >= 5:
-        raise Failure(f'it took {took} s')
+    assert float(took) < 5, f'it took {took} s'
     complete()
 
 
-def former():
+def test_former():
     """U17a: a copy that another one has replaced for a while counts as complete when it is back with its old metadata, and is not"""
     on(1, 'use; dd if=/dev/urandom of=/dev/mapper/top bs=1M count=58 oflag=direct status=none')
     on(2, 'drbd down db; lvrename vg0 db former; lvcreate -q -y -Wn -Zn -n db -L 64M vg0; drbd create-md --force db; attach db')
@@ -259,13 +261,13 @@ def former():
     on(2, 'drbd connect db; await state replication:Established; await state disk:UpToDate')
     on(1, 'await state peer-disk:UpToDate')
     said = on(1, 'dmesg | grep "syncUUID did not get through" | tail -n 1')
-    if on(1, 'sync; sum') == on(2, 'sum'):
-        raise Failure(f'both are the same, so a former copy needs no new metadata any more. The kernel said: {said}')
+    assert on(1, 'sync; sum') != on(2, 'sum'), \
+        f'both are the same, so a former copy needs no new metadata any more. The kernel said: {said}'
     on(2, 'drbd down db; drbd create-md --force db; attach db; drbd connect db; await state disk:UpToDate')
     complete()
 
 
-def hang():
+def test_hang():
     """All volumes: a command that hangs on a dead disk holds up those for other volumes"""
     on(1, 'use && write_to /dev/mapper/top')
     on(2, 'dmsetup suspend --noflush --nolockfs vg0-db')
@@ -275,8 +277,3 @@ def hang():
     same('another command', 'held', held)
     on(2, 'drbd connect db')
     complete()
-
-
-if __name__ == '__main__':
-    sys.exit(Cases((frozen, leave, thaw, stop, holder, promote, below, relay, flush, former, hang), set_up, begin,
-                   'cat /run/asked; drbdsetup status all --verbose').main())

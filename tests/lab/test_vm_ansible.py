@@ -1,10 +1,6 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Fresh machines (two; MACHINES=3) become a cluster by Ansible, over ssh and sudo, and are updated while a client is served: by the playbook of the
 package, by needrestart, and by holdfast-reboot.service. The reboots are real.
-
-  check-ansible                 all cases, on new machines, which it takes down again (`make check-ansible`)
-  check-ansible --keep [CASE]   on the machines that are up, or new ones, and leaves them up
 """
 import contextlib
 import glob
@@ -14,16 +10,17 @@ import os
 import re
 import signal
 import subprocess
-import sys
 import tempfile
 import time
 
-os.environ.update(LAB=os.environ.get('LAB', '/tmp/lab') + '-ansible', MORE='openssh-server sudo needrestart unattended-upgrades')  # an image of its own
-from cases import Cases
-from service import NODES, Failure, each, guest, lab, on_both, package, together, wait
+import pytest
+
+from vm_service import NODES, each, guest, lab, on_both, package, together, wait
+
+pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
 ADDRESS = '10.77.0.100'
-DESK = lab.RUN + '/desk'  # what the administrator has on his own machine
+DESK = lab.LAB + '-ansible/run/desk'  # what the administrator has on his own machine
 EXAMPLES = DESK + '/usr/share/doc/holdfast'
 MONITOR = 'holdfast_more=monitors=({type="ping";name="gateway";addresses="10.77.0.254";});'
 # Heartbeats of an emulated machine that runs Python may be late.
@@ -34,6 +31,13 @@ echo 'admin ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/admin
 rm -f /etc/apt/sources.list /etc/apt/sources.list.d/*
 ip route add default via 10.77.0.254
 systemctl unmask systemd-logind systemd-user-sessions && systemctl start ssh systemd-logind systemd-user-sessions; sync"""
+
+
+@pytest.fixture(scope='module', autouse=True)
+def cluster(machines):
+    machines.use_image('-ansible', 'openssh-server sudo needrestart unattended-upgrades')
+    machines.diagnostics += '; journalctl -n 20 -u holdfast-reboot'
+    machines.start(len(NODES), set_up)
 
 
 def set_up():
@@ -56,11 +60,6 @@ def play(book, *variables):
                ANSIBLE_NOCOLOR='1', LC_ALL='C.UTF-8')
     said = lab.sh([*lab.ns('ansible-playbook'), '-i', DESK + '/inventory.json', f'{EXAMPLES}/{book}', *('-e' + v for v in variables)], env=env)
     return sorted(int(n) for n in re.findall(r'(?m)^vm\d +: ok=.* changed=(\d+)', said))
-
-
-def expect(good, text):
-    if not good:
-        raise Failure(text)
 
 
 @contextlib.contextmanager
@@ -94,10 +93,11 @@ def each_reboots():
         wait('each machine to reboot', lambda: all(now and now != then for now, then in zip(each(boot), before)))
         wait('the cluster', together)
     for one, other in itertools.pairwise(sorted(machines)):
-        expect(one[1] < other[0], f'two machines were away together for {one[1] - other[0]:.0f} s')
+        assert one[1] < other[0], f'two machines were away together for {one[1] - other[0]:.0f} s'
     silence, away = service[1] - service[0], min(end - begin for begin, end in machines)
-    expect(silence < away / 2, f'clients waited for {silence:.1f} s, and a machine was away for {away:.0f} s')
-    print(f'check-ansible: each machine was away for {away:.0f} s or more, clients waited for {silence:.1f} s at most', flush=True)
+    assert silence < away / 2, \
+        f'clients waited for {silence:.1f} s, and a machine was away for {away:.0f} s'
+    print(f'each machine was away for {away:.0f} s or more, clients waited for {silence:.1f} s at most', flush=True)
 
 
 def agents():
@@ -106,44 +106,46 @@ def agents():
 
 # ---- the cases, each on what the last one has left ----
 
-def made():
-    """the playbook of the manual makes a cluster with a floating IP of fresh machines"""
+def test_create():
+    """The playbook of the manual makes a cluster with a floating IP of fresh machines"""
     told = play('ansible/site.yml', TIMES)
-    expect(len(told) == len(NODES) and told[0], f'a new cluster is told as {told} changes')
+    assert len(told) == len(NODES) and told[0], f'a new cluster is told as {told} changes'
     lab.sh(lab.ns(f'ping -c 1 -w 5 {ADDRESS}'))
 
 
-def changed():
-    """a new monitor is one change and restarts no agent; the same once more is none"""
+def test_change():
+    """A new monitor is one change and restarts no agent; the same once more is none"""
     before = agents()
     told = play('ansible/site.yml', TIMES, MONITOR)
-    expect(sum(told) == 1, f'one change is told as {told}')
-    expect(all('gateway' in said for said in on_both('holdfast monitor list')), 'not every node has the new monitor')
+    assert sum(told) == 1, f'one change is told as {told}'
+    assert all('gateway' in said for said in on_both('holdfast monitor list')), \
+        'not every node has the new monitor'
     told = play('ansible/site.yml', TIMES, MONITOR)
-    expect(told == [0] * len(NODES), f'no change is told as {told}')
-    expect(agents() == before, 'an agent was restarted')
+    assert told == [0] * len(NODES), f'no change is told as {told}'
+    assert agents() == before, 'an agent was restarted'
 
 
-def library():
-    """after the update of a library needrestart restarts other services that use it, and not the agent"""
+def test_library_update():
+    """After the update of a library needrestart restarts other services that use it, and not the agent"""
     units = 'systemctl show -P MainPID holdfast neighbour'
     guest(1, 'systemd-run --unit neighbour -E LD_PRELOAD=$(ls /usr/lib/*/libconfig.so.*[0-9] | head -n 1) sleep infinity')
     agent, other = guest(1, units).split()
     said = guest(1, '''file=$(realpath /usr/lib/*/libconfig.so.*[0-9] | head -n 1) && cp $file $file.new && mv $file.new $file
         needrestart -l -r a 2>&1''')
     now = guest(1, units).split()
-    expect('holdfast.service' in said and now[0] == agent and now[1] != other, f'the agent and another service were {agent} and {other}, and are {now}: {said}')
+    assert 'holdfast.service' in said and now[0] == agent and now[1] != other, \
+        f'the agent and another service were {agent} and {other}, and are {now}: {said}'
 
 
-def serial():
-    """the playbook for updates reboots one machine after the other"""
+def test_rolling_reboot():
+    """The playbook for updates reboots one machine after the other"""
     on_both('touch /run/reboot-required')
     with each_reboots():
         play('examples/reboot-ansible.yml')
 
 
-def same_minute():
-    """all get a new kernel, which unattended-upgrades tells of on the first and needrestart on the others, and reboot by themselves"""
+def test_simultaneous_kernel_update():
+    """All get a new kernel, which unattended-upgrades tells of on the first and needrestart on the others, and reboot by themselves"""
     start = 'systemctl start --no-block holdfast-reboot'
     path, = glob.glob(lab.CACHE + '/kernel/boot/vmlinuz-*')
     release = path.rpartition('vmlinuz-')[2].encode()
@@ -156,14 +158,9 @@ def same_minute():
         on_both(start)
 
 
-def only_once():
-    """a machine that has booted its old kernel again does not reboot each night"""
+def test_reboots_only_once():
+    """A machine that has booted its old kernel again does not reboot each night"""
     before = each(boot)
-    expect('KSTA: 3' in guest(2, 'needrestart -b -k'), 'needrestart sees no newer kernel')
+    assert 'KSTA: 3' in guest(2, 'needrestart -b -k'), 'needrestart sees no newer kernel'
     guest(2, 'systemctl start holdfast-reboot')
-    expect(together() and each(boot) == before, 'it has left the cluster')
-
-
-if __name__ == '__main__':
-    sys.exit(Cases((made, changed, library, serial, same_minute, only_once), set_up, lambda: None,
-                   'holdfast status --long; holdfast events -n 40; journalctl -n 20 -u holdfast-reboot').main())
+    assert together() and each(boot) == before, 'it has left the cluster'

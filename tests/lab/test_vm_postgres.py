@@ -1,24 +1,28 @@
-#!/usr/bin/env python3
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A PostgreSQL pair on two machines that fence each other: the package, Debian's own units, and a power cut that loses what was not on the disk.
-
-  check-postgres                 all cases, on new machines, which it takes down again (part of `make check-vm`)
-  check-postgres --keep [CASE]   on the machines that are up, or new ones, and leaves them up
 """
 import contextlib
-import os
-import sys
 import time
 
-os.environ.update(LAB=os.environ.get('LAB', '/tmp/lab') + '-pair', MORE='postgresql')  # an image of its own
-sys.path.append(os.path.join(os.path.dirname(os.path.realpath(__file__)), '../e2e'))
+import pytest
+
 import ledger
-from cases import Cases
-from service import Failure, each, guest, install, lab, on_both, start_cluster, status, together, wait
+from vm_service import each, guest, install, lab, on_both, start_cluster, status, together, wait
 from volume import FENCED_NODES, SECRET
+
+pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
 ADDRESS = '10.77.0.100'
 rows = ledger.Ledger()
+
+
+@pytest.fixture(scope='module', autouse=True)
+def cluster(machines):
+    machines.use_image('-pair', 'postgresql')
+    machines.diagnostics += '; journalctl -b -t holdfast-db -n 40 --no-pager'
+    machines.start(2, set_up)
+    yield
+    rows.close()
 
 
 def set_up():
@@ -59,40 +63,35 @@ def primary():
 
 def check_rows():
     lost = rows.lost(ask)
-    if lost:
-        raise Failure(f'{len(lost)} acknowledged rows are lost: {lost[:5]}')
+    assert not lost, f'{len(lost)} acknowledged rows are lost: {lost[:5]}'
 
 
 # ---- the cases, each on what the last one has left ----
 
-def created():
-    """one command makes a pair of two servers that systemd runs"""
+def test_create():
+    """One command makes a pair of two servers that systemd runs"""
     wait('both servers', lambda: all('online' in said for said in on_both('pg_lsclusters')))
     guest(1, "cd /; runuser -u postgres -- psql -c 'CREATE TABLE before AS SELECT 1'")
     guest(1, f'holdfast postgres create --address {ADDRESS}/24 --yes')
-    if primary() != 1 or ask('SELECT count(*) FROM before') != ['1']:
-        raise Failure('the data of vm1 are not served')
+    assert primary() == 1 and ask('SELECT count(*) FROM before') == ['1'], \
+        'the data of vm1 are not served'
 
 
-def switched():
-    """the other machine becomes the primary while a client writes"""
+def test_switchover():
+    """The other machine becomes the primary while a client writes"""
     other = 3 - primary()
     guest(1, f'holdfast group move db vm{other} --wait')
     written([f'vm{other}'])
     check_rows()
 
 
-def power():
-    """the primary loses its power: no row is lost, and it comes back as the standby"""
+def test_power_cut():
+    """The primary loses its power: no row is lost, and it comes back as the standby"""
     lost = primary()
     lab.power(lost, 'off')
     written([f'vm{3 - lost}'])
     check_rows()
     lab.power(lost, 'on')  # if fencing has not
-    if primary() == lost or 'active' in guest(lost, "systemctl is-active 'postgresql@*'", check=False).split():
-        raise Failure('it is not the standby, or Debian has started a server, too')
-    switched()
-
-
-if __name__ == '__main__':
-    sys.exit(Cases((created, switched, power), set_up, lambda: None, 'holdfast status --long; holdfast events -n 30; journalctl -b -t holdfast-db -n 40 --no-pager').main())
+    assert primary() != lost and 'active' not in guest(lost, "systemctl is-active 'postgresql@*'", check=False).split(), \
+        'it is not the standby, or Debian has started a server, too'
+    test_switchover()
