@@ -4,7 +4,7 @@
 TEST_LIBS := $(LIBS)
 
 # $(call pytest,ARGUMENTS): runs the tests that ARGUMENTS select. PYTEST_ARGS adds options.
-pytest = $(Q)BUILD=$(B) CC=$(CC) /usr/bin/python3 -m pytest -q $(1) $(PYTEST_ARGS)
+pytest = $(Q)BUILD=$(B) CC=$(CC) tests/run-in-namespace /usr/bin/python3 -m pytest -q $(1) $(PYTEST_ARGS)
 
 # Unit tests: tests/unit/test_X.c is one cmocka program; it may link any module.
 $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/unit/*.c tests/bench/*.c)): | cmocka
