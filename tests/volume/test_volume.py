@@ -14,7 +14,7 @@ from volume_rig import (CHECK, CLEARANCE, DISCARD, GO_ON, HOLD, IN_USE, KEEP, KE
                         MAKE_SNAPSHOT, NONE, OLD, ORDER, PARTIAL, PATIENCE, PURGED, REMOVE_SNAPSHOT,
                         SIZE, SPLIT, UNKNOWN, WHOLE, Clearance, Lab, Order, wait)
 
-pytestmark = pytest.mark.netns  # each node has a mount namespace
+pytestmark = pytest.mark.root  # the volumes are loop devices
 
 PIDFD_GETFD = 438
 UUID = b'0f2b7a30-5d1c-4e0f-9a77-2b1c3d4e5f60'

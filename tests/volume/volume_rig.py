@@ -15,7 +15,6 @@ import tempfile
 import time
 
 from harness import BUILD
-from harness.environment import has_full_root
 from standin import Standin
 
 PROGRAM = f'{BUILD}/bin/holdfast-volume'
@@ -254,7 +253,7 @@ class Agent:
 class Lab:
     def __init__(self, version):
         self.folder = tempfile.mkdtemp(prefix='hf-volume-', dir='/tmp')
-        self.standin = Standin(self.folder, ['n1', 'n2'], version, BUILD, loops=has_full_root())
+        self.standin = Standin(self.folder, ['n1', 'n2'], version, BUILD)
         self.agents = {}
         for name in ('n1', 'n2'):
             self.agents[name] = Agent(self, name)
