@@ -190,8 +190,8 @@ bench-database: deb ## a PostgreSQL on a replicated volume after a power cut, wi
 bench-disk: deb ## a service on a shared disk beside Pacemaker with sbd, in virtual machines: make bench-disk [REPS=3]
 	$(Q)BUILD=$(B) REPS=$(REPS) tests/lab/bench-disk
 
-check-fresh: ## the commands of the README on new machines with Debian 12, 13 and testing: make check-fresh [RELEASES=13] (root, 30 min each)
-	$(Q)tests/fresh $(RELEASES)
+check-clean-install: ## make demo and make check on clean Debian 12 and 13, as root, as a user and in a container [RELEASES=13] (root)
+	$(Q)tests/clean-install $(RELEASES)
 
 coverage: ## line coverage of unit tests and a short simulation, by folder
 	$(needs) check
@@ -205,5 +205,5 @@ check: ##! every test, in about 30 minutes; one part: make check-unit, ...
 	$(Q)BUILD=$(B) tests/check
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
-.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-fresh cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e troubled cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
+.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e troubled cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
 .SECONDARY:
