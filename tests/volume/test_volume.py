@@ -895,7 +895,8 @@ def test_undetected_split_brain(sites):
 
 # ---- commands that fail ----
 
-@pytest.mark.parametrize('how', ['fail', 'lost', pytest.param('late', marks=pytest.mark.slow), 'hang'])
+@pytest.mark.parametrize('how', [
+    'hang', *(pytest.param(how, marks=pytest.mark.slow) for how in ('fail', 'lost', 'late'))])
 def test_command_faults(lab, how):
     """Each command of a start or stop fails, hangs, is late, or its answer is lost: what is said is always true."""
     a, _ = lab.up()
