@@ -118,7 +118,7 @@ DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-man
 demo: ##! a cluster on this machine loses a node, and its service moves; KEEP=1 leaves it running, with its page
 	$(needs) demo
 	+$(Q)tests/build $(DEMO)
-	$(Q)BUILD=$(B) KEEP=$(KEEP) tests/e2e/demo
+	$(Q)BUILD=$(B) KEEP=$(KEEP) tests/run-in-namespace tests/demo/demo
 $(B)/test/bench_probe $(B)/test/bench_beats: $(B)/test/bench_%: $(B)/obj/tests/bench/%.o
 	$(call own_link)
 bench: $(PROGRAMS) $(B)/test/bench_probe $(B)/test/bench_beats $(B)/test/bench_least ## Holdfast beside keepalived and Node.js, 15 min; PUBLISH=1 also writes docs/benchmarks.md (root)

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: GPL-3.0-or-later
+/* Preloaded into holdfastd when an ordinary user runs the demo without a user namespace. holdfastd
+ * refuses files that do not belong to root, so the user and the user's files appear as root's. */
+#include <fcntl.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+static int stat_as_root(int directory, const char *path, struct stat *st, int flags)
+{
+	int r = fstatat(directory, path, st, flags);
+
+	if (r == 0 && st->st_uid == getuid())
+		st->st_uid = 0;
+	return r;
+}
+
+int stat(const char *path, struct stat *st)
+{
+	return stat_as_root(AT_FDCWD, path, st, 0);
+}
+
+int fstat(int fd, struct stat *st)
+{
+	return stat_as_root(fd, "", st, AT_EMPTY_PATH);
+}
+
+uid_t geteuid(void)
+{
+	return 0;
+}
+
+/* holdfastd opens packet sockets, which need CAP_NET_RAW, even if it has no floating IP. */
+int socket(int domain, int type, int protocol)
+{
+	return (int)syscall(SYS_socket, domain == AF_PACKET ? AF_INET : domain, type, protocol);
+}
+
+/* The highest packet priority needs a capability as well. */
+int setsockopt(int fd, int level, int name, const void *value, socklen_t length)
+{
+	if (level == SOL_SOCKET && name == SO_PRIORITY)
+		return 0;
+	return (int)syscall(SYS_setsockopt, fd, level, name, value, length);
+}
