@@ -212,11 +212,11 @@ include tests/tests.mk
 
 # ---- style and tools ----
 SOURCES  := $(wildcard $(foreach d,$(MODULES) include,$(d)/*.[ch]) hb/bpf/*.[ch] tests/*/*.[ch])
-lint: ## include arrows, purity of core, sizes, format, clang-tidy, cppcheck; DEEP=1: the analyzer without our limit
-	$(needs) check
-	$(Q)$(NICE) tests/lint/run
+lint: ## static analysis of files that changed: make lint [FULL=1] [BASE=commit] [DEEP=1]
+	$(needs) lint
+	$(Q)tests/lint/run $(if $(filter 1,$(FULL)),--full) $(if $(filter 1,$(DEEP)),--deep) $(if $(BASE),--base '$(BASE)')
 format: ## rewrite all sources in the layout of .clang-format
-	$(needs) check
+	$(needs) lint
 	$(Q)clang-format -i $(SOURCES)
 
 include packaging/install.mk

@@ -153,7 +153,7 @@ bench-watch: $(B)/test/bench_watch ## what 5,000 checks of resources a minute co
 	$(Q)$(B)/test/bench_watch
 
 quick: ##! build, lint and test what changed: make quick [BASE=main]
-	$(needs) check
+	$(needs) check lint
 	$(Q)BUILD=$(B) BASE=$(BASE) tests/quick
 
 LAB_TESTS := $(addprefix $(B)/test/test_,kernel_prog kernel_filter netns_kernel netns_kernel_prog story_netns_kernel_beside netns_kernel_life)

@@ -1,0 +1,110 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Finds the files that a result depends on, and stores results under a hash of their contents."""
+import collections
+import contextlib
+import functools
+import hashlib
+import os
+import re
+import tempfile
+
+MAX_ENTRIES = 20000  # about seven full runs that share nothing
+DIRECTIVE = re.compile(r'^[ \t]*#.*(?:\\\n.*)*', re.M)
+FILE_NAME = re.compile(r'["<]([\w./+-]+\.\w+)[">]')
+
+Snapshot = collections.namedtuple('Snapshot', 'text digest status')
+
+
+def status_of(path):
+    try:
+        status = os.stat(path)
+    except OSError:
+        return None
+    return status.st_ino, status.st_size, status.st_ctime_ns
+
+
+@functools.lru_cache(None)
+def snapshot(path):
+    """Returns a file as it was when this run first read it. A missing file has no digest."""
+    status = status_of(path)
+    try:
+        with open(path, 'rb') as file:
+            data = file.read()
+    except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
+        return Snapshot('', '', status)
+    return Snapshot(data.decode(errors='surrogateescape'), hashlib.sha256(data).hexdigest(), status)
+
+
+def is_unmodified(paths):
+    return all(status_of(path) == snapshot(path).status for path in paths)
+
+
+def closure(path, successors):
+    seen, pending = {path}, [path]
+    while pending:
+        new = successors(pending.pop()) - seen
+        seen |= new
+        pending += new
+    return seen
+
+
+@functools.lru_cache(None)
+def included_files(path, directories):
+    """Returns every file that a preprocessor directive of `path` may name.
+
+    Conditions and the search order are ignored, so the result errs on the large side. It includes
+    missing paths in the repository, because deleting a header affects the files that include it.
+    """
+    names = FILE_NAME.findall('\n'.join(DIRECTIVE.findall(snapshot(path).text)))
+    paths = {os.path.normpath(os.path.join(directory, name))
+             for name in names for directory in (os.path.dirname(path), *directories)}
+    return {candidate for candidate in paths
+            if snapshot(candidate).digest or not os.path.isabs(candidate)}
+
+
+def key_of(settings, paths):
+    """Hashes `settings` and the files. Repository paths are relative, so clones share their keys."""
+    files = [f'{path} {snapshot(path).digest}' for path in sorted(paths) if snapshot(path).digest]
+    return hashlib.sha256('\n'.join([repr(settings), *files]).encode()).hexdigest()
+
+
+class Cache:
+    """One file for each result. If the directory is not usable, every lookup is a miss."""
+
+    def __init__(self):
+        home = os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache')
+        self.directory = os.path.join(home, 'holdfast', 'lint')
+        self.write_error = None
+
+    def get(self, key):
+        path = os.path.join(self.directory, key)
+        try:
+            with open(path, encoding='utf-8') as file:
+                value = file.read()
+        except OSError:
+            return None
+        with contextlib.suppress(OSError):
+            os.utime(path)  # for prune()
+        return value
+
+    def put(self, key, value):
+        try:
+            os.makedirs(self.directory, exist_ok=True)
+            descriptor, temporary = tempfile.mkstemp(dir=self.directory)
+            with open(descriptor, 'w', encoding='utf-8') as file:
+                file.write(value)
+            os.replace(temporary, os.path.join(self.directory, key))
+        except OSError as error:
+            self.write_error = error
+
+    def discard(self, key):
+        with contextlib.suppress(OSError):
+            os.unlink(os.path.join(self.directory, key))
+
+    def prune(self, limit=MAX_ENTRIES):
+        """Deletes the least recently used entries."""
+        with contextlib.suppress(OSError):  # another run may be pruning as well
+            entries = list(os.scandir(self.directory))
+            if len(entries) > limit:
+                for entry in sorted(entries, key=lambda entry: entry.stat().st_mtime_ns)[:-limit]:
+                    self.discard(entry.name)

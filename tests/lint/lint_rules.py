@@ -1,0 +1,121 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Rules about the whole tree. Each function yields its findings.
+
+`symbols` maps each C file of the product to a dictionary of symbol names and their nm(1) types.
+"""
+import collections
+import fnmatch
+import glob
+import os
+import re
+
+from lint_cache import closure, snapshot
+from lint_tools import execute
+
+LICENCE = 'SPDX-License-Identifier: GPL-3.0-or-later'
+MAX_CYCLE = 3
+UNDEFINED = ('U', 'w')
+
+PURE_FILES = '''core/*.c util/conftext.c util/digest.c util/hash.c util/parse.c util/utf8.c
+    store/*_codec.c disk/area.c volume/events.c volume/plan.c hb/wire*.c hb/probe.c
+    report/verdict*.c report/explain*.c report/names.c monitor/plan.c monitor/parse.c'''.split()
+PURE_FUNCTIONS = re.compile(
+    'mem(cpy|set|cmp|move|r?chr)|str(n?[cl]|p|r|s)[a-z]*|strerrordesc_np|__(mem|str)[a-z]+_chk|'
+    '__v?snprintf_chk|v?snprintf|(__isoc(99|23)_)?sscanf|__assert_fail|__stack_chk_fail|'
+    '__ctype_b_loc|bsearch|qsort|_GLOBAL_OFFSET_TABLE_|__popcountdi2|__errno_location')
+PURITY_EXCEPTIONS = {
+    r'core/(core|reconfigure)\.c': 'malloc|calloc|free',
+    r'hb/.*': 'digest_[a-z]+|explicit_bzero',
+    r'util/digest\.c': 'nettle_[a-z0-9_]+|explicit_bzero',
+    r'(report|monitor)/.*':
+        'malloc|calloc|free|store_[a-z_]+|status_text|json_[a-z_]+|config_(find|object)',
+}
+
+
+def definitions(symbols, paths):
+    return {name: path for path in paths for name, kind in symbols[path].items()
+            if kind not in UNDEFINED and name != 'main'}
+
+
+def purity(symbols):
+    """Pure files call only each other and an allow-list: no clock, no I/O and no allocation."""
+    pure = set()
+    for pattern in PURE_FILES:
+        matches = fnmatch.filter(symbols, pattern)
+        if not matches:
+            yield f'{pattern}: no such file compiles'
+        pure.update(matches)
+    defined = definitions(symbols, pure)
+    for path in sorted(pure):
+        allowed = [names for files, names in PURITY_EXCEPTIONS.items() if re.fullmatch(files, path)]
+        for name, kind in symbols[path].items():
+            if (kind in UNDEFINED and name not in defined and not PURE_FUNCTIONS.fullmatch(name)
+                    and not any(re.fullmatch(names, name) for names in allowed)):
+                yield f'{path}: calls {name}'
+
+
+def cycles(symbols):
+    """At most MAX_CYCLE files may depend on each other."""
+    defined = definitions(symbols, symbols)
+    graph = {path: collections.defaultdict(list) for path in symbols}
+    for path, names in symbols.items():
+        for name, kind in names.items():
+            if kind in UNDEFINED and name in defined:
+                graph[path][defined[name]].append(name)
+    reachable = {path: closure(path, lambda caller: graph[caller].keys()) for path in graph}
+    for cycle in {frozenset(other for other in reachable[path] if path in reachable[other])
+                  for path in graph}:
+        if len(cycle) > MAX_CYCLE:
+            yield '\n'.join([f'{len(cycle)} files call each other in a cycle:', *(
+                f'    {caller} -> {callee}: {" ".join(names)}' for caller in sorted(cycle)
+                for callee, names in sorted(graph[caller].items()) if callee in cycle)])
+
+
+def licence(paths):
+    for path in paths:
+        if LICENCE not in '\n'.join(snapshot(path).text.split('\n', 3)[:3]):
+            yield f'{path}:1: no SPDX line'
+
+
+def readmes(directories):
+    for directory in sorted({*directories, 'include', 'udev', 'packaging', 'docs', 'tests'}):
+        if os.path.isdir(directory) and not os.path.exists(f'{directory}/README.md'):
+            yield f'{directory}: no README.md'
+
+
+def rule_numbers():
+    counts = collections.Counter(
+        number for path in glob.glob('docs/*.md')
+        for number in re.findall(r'^ *- \**([A-Z][0-9]+[a-z]?) ', snapshot(path).text, re.M))
+    return [f'{number}: two rules have this number' for number in counts if counts[number] > 1]
+
+
+def units(paths):
+    """The systemctl commands in messages and documents name units that exist."""
+    for path in paths:
+        for number, line in enumerate(snapshot(path).text.split('\n'), 1):
+            if 'systemctl' not in line:
+                continue
+            for unit in re.findall(r'systemctl [a-z]+ (holdfast[a-z-]*)', line):
+                if not os.path.exists(f'packaging/{unit}.service'):
+                    yield f'{path}:{number}: there is no unit {unit}'
+            if path.endswith('.c') and re.search(r'systemctl( [a-z]+)? ?"$', line):
+                yield f'{path}:{number}: keep the command on one line, so that it can be checked'
+
+
+def sandbox():
+    """No unit is more exposed than its own comment and holdfast-security(7) state."""
+    manual = 'docs/man/holdfast-security.7'
+    for unit in sorted(glob.glob('packaging/*.service')):
+        match = re.search(r'The rating of `systemd-analyze security` is (\d+\.\d)',
+                          snapshot(unit).text)
+        if not match:
+            yield f'{unit}: does not state its rating'
+            continue
+        process = execute(['systemd-analyze', 'security', '--offline=true', '--no-pager',
+                           f'--threshold={int(match[1].replace(".", ""))}', unit])
+        if process.returncode:
+            actual = (process.stderr + process.stdout).strip().rpartition('\n')[2]
+            yield f'{unit}: {actual}, but the unit states {match[1]}'
+        if not re.search(f'(^|rated ){re.escape(match[1])} ', snapshot(manual).text, re.M):
+            yield f'{manual}: does not say that {unit} is rated {match[1]}'

@@ -1,0 +1,217 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Seeds defects into a small repository, and checks that lint reports them.
+
+Tests that need the packages of `packaging/install-deps lint` are marked slow, because `make check`
+does not install those.
+"""
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+import lint_cache
+import lint_cleanup
+from harness import TOP
+
+PROLOGUE = '#include "util/cleanup.h"\n'
+
+
+class Repository:
+    def __init__(self, path):
+        self.path = path
+        self.environment = {name: value for name, value in os.environ.items()
+                            if not name.startswith('GIT_')}
+        self.environment['XDG_CACHE_HOME'] = str(path.parent / 'cache')
+
+    def write(self, name, text):
+        (self.path / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.path / name).write_text(text)
+
+    def git(self, *arguments):
+        subprocess.run(['git', '-c', 'user.name=test', '-c', 'user.email=test@example.org',
+                        *arguments], cwd=self.path, env=self.environment, check=True)
+
+    def lint(self, check, *arguments, fails=False):
+        process = subprocess.run([self.path / 'tests/lint/run', '--only', check, *arguments],
+                                 env=self.environment, capture_output=True, text=True, check=False)
+        assert (process.returncode, process.stderr) == (int(fails), ''), process.stdout
+        return process.stdout
+
+
+@pytest.fixture
+def repository(tmp_path):
+    repository = Repository(tmp_path / 'clone')
+    shutil.copytree(f'{TOP}/tests/lint', repository.path / 'tests/lint',
+                    ignore=shutil.ignore_patterns('__pycache__'))
+    (repository.path / 'util').mkdir()
+    for name in ('.clang-tidy', '.flake8', '.shellcheckrc', '.gitignore', 'util/cleanup.h'):
+        shutil.copy(f'{TOP}/{name}', repository.path / name)
+    repository.git('init', '--quiet')
+    return repository
+
+
+def require(program):
+    if not shutil.which(program):
+        pytest.skip(f'needs {program}: packaging/install-deps lint')
+
+
+MEMORY_DEFECTS = {
+    'use_after_free': ('char *p = malloc(1); if (!p) return 0; free(p); *p = 1; return 0;',
+                       'after it is (freed|released)'),
+    'leak': ('char *p = malloc(1); if (n) return 0; free(p); return 0;', 'leak'),
+    'freed_by_hand_and_by_cleanup': ('_cleanup_free_ char *p = malloc(1); free(p); return 0;',
+                                     '(free|release already) released'),
+    'returned_after_cleanup': ('_cleanup_free_ char *p = malloc(1); return p;',
+                               'after it is (freed|released)'),
+    'overwritten': ('_cleanup_free_ char *p = malloc(1); p = malloc(2); return 0;', 'leak'),
+    'taken_and_dropped': ('_cleanup_free_ char *p = malloc(1); TAKE_PTR(p); return 0;', 'leak'),
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('defect', MEMORY_DEFECTS)
+def test_memory_defect_is_found(repository, defect):
+    require('clang-tidy')
+    body, message = MEMORY_DEFECTS[defect]
+    repository.write('new/a.c', f'{PROLOGUE}char *f(int n) {{ {body} }}\n')
+    assert re.search(f'{message}.*unix.Malloc', repository.lint('clang-tidy', fails=True))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('tool', ['clang-tidy', 'cppcheck'])
+def test_only_memory_without_cleanup_leaks(repository, tool):
+    require(tool)
+    body = 'char *p = malloc(1); if (n) return 0; return TAKE_PTR(p);'
+    repository.write('new/a.c', f'{PROLOGUE}char *f(int n) {{ _cleanup_free_ {body} }}\n')
+    repository.lint(tool)
+    repository.write('new/a.c', f'{PROLOGUE}char *f(int n) {{ {body} }}\n')
+    for _ in range(2):  # a finding is never cached as clean
+        assert re.search('^new/a.c:2:.*leak', repository.lint(tool, fails=True), re.M)
+
+
+@pytest.mark.slow
+def test_finding_in_header_of_new_directory(repository):
+    require('clang-tidy')
+    repository.write('new/a.h', 'static inline int same(int n) { return n == n; }\n')
+    repository.write('new/a.c', '#include "new/a.h"\n')
+    output = repository.lint('clang-tidy', 'new/a.h', fails=True)
+    assert re.search('^new/a.h:1:.*misc-redundant-expression', output, re.M)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('tool, name, text, code', [
+    ('flake8', 'findings/a.py', 'import os\n', 'F401'),
+    ('flake8', 'packaging/a', '#!/usr/bin/python3\nprint(missing)\n', 'F821'),
+    ('shellcheck', 'findings/a.sh', '# shellcheck shell=sh\nrm $1\n', 'SC2086'),
+    ('shellcheck', 'packaging/a', '#!/bin/bash\nrm $1\n', 'SC2086'),
+], ids=['python-extension', 'python-shebang', 'shell-extension', 'shell-shebang'])
+def test_script_finding(repository, tool, name, text, code):
+    require(tool)
+    repository.write(name, text)
+    assert re.search(f'^{name}:.*{code}', repository.lint(tool, name, fails=True), re.M)
+
+
+def test_missing_licence(repository):
+    repository.write('a.py', '')
+    repository.write('a.ini', '')
+    output = repository.lint('licence', fails=True)
+    assert 'a.py:1: no SPDX line' in output and 'a.ini:1: no SPDX line' in output
+
+
+def test_impure_call_and_cycle(repository):
+    repository.write('core/clock.c', '#include <time.h>\nlong now(void) { return time(0); }\n')
+    for n in range(4):
+        callee = f'f{(n + 1) % 4}'
+        repository.write(f'new/{n}.c', f'void {callee}(void); void f{n}(void) {{ {callee}(); }}\n')
+    output = repository.lint('purity', '--only', 'cycles', fails=True)
+    assert 'core/clock.c: calls time' in output and '4 files call each other' in output
+
+
+def write_two_sources(repository):
+    repository.write('new/inner.h', '')
+    repository.write('new/outer.h', '#include "new/inner.h"\n')
+    repository.write('new/a.c', '#include "new/outer.h"\nint a;\n')
+    repository.write('new/b.c', 'int b;\n')
+
+
+def test_cache_is_shared_by_clones_and_follows_headers(repository):
+    write_two_sources(repository)
+    assert '2 analysed, 0 unchanged' in repository.lint('symbols')
+    other = Repository(repository.path.with_name('other'))
+    shutil.copytree(repository.path, other.path, copy_function=shutil.copy)
+    other.write('new/inner.h', 'extern int a;\n')
+    assert '1 analysed, 1 unchanged' in other.lint('symbols')
+    assert '2 analysed, 0 unchanged' in other.lint('symbols', '--full')
+
+
+@pytest.mark.slow
+def test_base_follows_headers_and_configuration(repository):
+    require('clang-tidy')
+    write_two_sources(repository)
+    repository.git('add', '.')
+    repository.git('commit', '--quiet', '--message', 'base')
+    (repository.path / 'new/inner.h').unlink()
+    assert '1 analysed, 0 unchanged, 1 not checked' in repository.lint(
+        'clang-tidy', '--base', 'HEAD', fails=True)
+    repository.write('new/inner.h', '')
+    repository.write('.clang-tidy', 'Checks: -*,cert-err34-c\n')
+    assert '(2 analysed, 0 unchanged)' in repository.lint('clang-tidy', '--base', 'HEAD')
+
+
+def test_cache_drops_least_recently_used(tmp_path, monkeypatch):
+    monkeypatch.setenv('XDG_CACHE_HOME', str(tmp_path))
+    cache = lint_cache.Cache()
+    for age, key in enumerate('abc'):
+        cache.put(key, key)
+        os.utime(f'{cache.directory}/{key}', (age, age))
+    cache.get('a')
+    cache.prune(limit=2)
+    assert [cache.get(key) for key in 'abc'] == ['a', None, 'c']
+
+
+CONTROL_FLOW = r'''
+#include <stdio.h>
+#define TRACED _cleanup_(trace)
+#define each(i) for (int i = 0; i < 3; i++)
+static void trace(int *p) { printf("%d ", *p); *p = -1; }
+static int f(int n)
+{
+    TRACED int a = 1, b = (n, 2);
+    if (n == 0) return a; else if (n == 1) return b; /* return } */
+    each(i) {
+        _cleanup_(trace) int c = 10 + i;
+        each(j) if (j) break;
+        switch (n) {
+        case 2: continue;
+        case 3: { TRACED int d = 20; break; }
+        case 4: goto out;
+        default: break;
+        }
+        do { TRACED int e = 30; if (n == 5) continue; } while (0);
+        if (n == 6) break;
+    }
+out:
+    return a + b;
+}
+static void g(int n) { TRACED int a = 40; if (n) return; puts("}"); }
+int main(void) { for (int n = 0; n < 8; n++) { printf("= %d\n", f(n)); g(n); } }
+'''
+
+
+def test_expanded_cleanups_behave_like_the_compiler(tmp_path):
+    def output(text):
+        subprocess.run(['gcc', '-w', '-D_cleanup_(f)=__attribute__((cleanup(f)))', '-x', 'c', '-',
+                        '-o', tmp_path / 'program'], input=text, text=True, check=True)
+        return subprocess.check_output([tmp_path / 'program'])
+
+    expanded = lint_cleanup.expand(CONTROL_FLOW, [])
+    assert expanded.count('TRACED') == expanded.count('_cleanup_') == 1  # the #define
+    assert expanded.count('\n') == CONTROL_FLOW.count('\n')
+    assert output(expanded) == output(CONTROL_FLOW)
+
+
+def test_unsupported_cleanup_is_refused():
+    with pytest.raises(lint_cleanup.Unsupported):
+        lint_cleanup.expand('void f(void) { for (_cleanup_(g) int i = 0;;) {} }', [])
