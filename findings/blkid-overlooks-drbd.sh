@@ -35,6 +35,7 @@ look() { # OPTION...: what blkid says of a partition that takes the rest of a di
 		truncate -s $((sectors * 512)) "$tmp/partition"
 		"$tmp/root/sbin/mke2fs" -q -F -t ext4 "$tmp/partition" 60M
 		# It notes the size of the device in /var/lib/drbd, if there is one: not in this machine's.
+		# shellcheck disable=SC2046 # the last argument is optional
 		unshare -rm sh -c 'mount -t tmpfs none /var/lib && exec "$@"' sh "$tmp/root/sbin/drbdmeta" --force - $format "$tmp/partition" internal create-md \
 			$([ $format = v08 ] || echo 1) >"$tmp/log" 2>&1
 		printf '%s' ", $format $("$tmp/root/sbin/blkid" -p -s TYPE -o value "$tmp/partition")"

@@ -26,7 +26,7 @@ lost() { # INDEX-THERE [OTHER]: how late it is known that the cable of `one` is 
 	ip netns add $there
 	ip link add one index 101 netns $here type veth peer name one index "$1" netns $there
 	ip link add two index 102 netns $here type veth peer name two index "$(($1 + 1))" netns $there
-	for end in $here $there; do ip -n $end link set one up; ip -n $end link set two up; done
+	for end in $here $there; do ip -n "$end" link set one up; ip -n "$end" link set two up; done
 	sleep 3 # nothing has changed for a second then
 	"$tmp/root/bin/ip" -n $here -ts monitor link >"$tmp/log" &
 	listener=$!

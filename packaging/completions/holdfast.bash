@@ -8,7 +8,7 @@ _holdfast_names() {	# group | resource | monitor | site | volume | server, as th
 _holdfast() {
 	local cur=${COMP_WORDS[COMP_CWORD]} prev=${COMP_WORDS[COMP_CWORD-1]}
 	local common="--json --socket --host -h --no-color --help"
-	local words=() word skip= options= view= i
+	local words=() word skip='' options='' view='' i
 	COMPREPLY=()
 
 	# What stands before the cursor and is no option.

@@ -199,7 +199,7 @@ def show(volume):
              'status': 'deleted' if volume.get('deleted_wall_us') else 'active' if volume.get('copies') else 'init', 'totalSize': number(volume, 'bytes'),
              'virtualVolumeID': None, 'volumeAccessGroups': [], 'volumePairs': pairs}
     for key in ('name', 'accountID', 'attributes'):  # who is told nothing else takes the name that the agent has
-        if type(notes.get(key)) is type(shown[key]):
+        if type(notes.get(key)) is type(shown[key]):  # noqa: E721 (a bool is not an int here)
             shown[key] = notes[key]
     return shown
 

@@ -220,7 +220,6 @@ def put_operations(made, operations, default, fenced, note):
         made['on_stop_failure'] = 'reboot'
 
 
-
 def put_roles(made, operations):
     """Of one that is promoted: a promotion has the time of a start, a demotion that of a stop."""
     made['everywhere'] = True

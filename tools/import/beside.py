@@ -214,8 +214,8 @@ class Beside:
             'groups': [{
                 'group': one.name, 'two': [two(found) for found in one.owners.both],
                 'nobody': [nobody(change, reason=reason and reason.text, holdfast=text)
-                           for change, reason, text in zip(one.owners.changes, one.reasons, texts)]}
-                for one, texts in zip(self.followed, self.foreseen)],
+                           for change, reason, text in zip(one.owners.changes, one.reasons, texts)]
+            } for one, texts in zip(self.followed, self.foreseen)],
             'checks': self.checks, 'holdfast': self.expected, 'config': self.config, 'not_imported': self.lost, 'to_check': self.to_check
         }, indent=2, ensure_ascii=False)
 

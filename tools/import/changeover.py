@@ -171,7 +171,7 @@ class Changeover:
             return DONE
         for one in found:
             print(f'{one["address"]}: ' + ('not measured, because this node has no other address there' if not one['measured'] else
-                                          f'without an owner for {length(one["nobody"])}' if one['nobody'] else 'always had an owner')
+                                           f'without an owner for {length(one["nobody"])}' if one['nobody'] else 'always had an owner')
                   + (f', with two for {length(one["two"])}' if one['two'] else ''))
         if found:
             self.tell(state)

@@ -516,4 +516,3 @@ def runs(resource, promoted):
         elif name == 'monitor' and code in ('0', '7', '8'):
             state = code == '8' or (code == '0' and not promoted)
     return state
-

@@ -496,4 +496,3 @@ class Clusterpro:
         self.root.used = not self.root.text
         self.list_rest(self.root)
         return config
-

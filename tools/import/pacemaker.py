@@ -375,5 +375,3 @@ class Pacemaker:
 
 def plug_text(name, plug):
     return f'{name}:{plug}' if plug else name
-
-

@@ -11,12 +11,13 @@ start_node() {
 		for m in $NODES; do
 			[ "$m" = "$n" ] && continue
 			printf ' peer %s local-address %s interface %s\n  receive-interval %s\n  transmit-interval %s\n  detect-multiplier %s\n  no shutdown\n exit\n' \
-				"$(ip_of "$m")" "$(ip_of "$n")" "$DEV" "$P_tx" "$P_tx" "${P_mult:-3}"
+				"$(ip_of "$m")" "$(ip_of "$n")" "$DEV" "${P_tx:?}" "$P_tx" "${P_mult:-3}"
 		done
 	} >"$w/bfdd.conf"
 	echo "hostname $n" >"$w/zebra.conf"
 	chmod 755 "$WORK"; chown -R frr:frr "$w"
 	for d in zebra bfdd; do
+		# shellcheck disable=SC2046 # only bfdd gets the last option
 		bg "$n" "$w/out" /usr/lib/frr/$d -f "$w/$d.conf" -i "$w/$d.pid" -z "$w/zserv.api" --vty_socket "$w" \
 			$([ $d = bfdd ] && echo --bfdctl "$w/bfdd.sock")
 		sleep 0.3

@@ -28,7 +28,7 @@ config() {
 	done
 	cat <<-CONF
 	);
-	groups = ( { name = "web"; nodes = [ $(printf '"%s", ' $NODES | sed 's/, $//') ]; accept_split_brain_risk = true;
+	groups = ( { name = "web"; nodes = [ $(for node in $NODES; do printf '"%s", ' "$node"; done | sed 's/, $//') ]; accept_split_brain_risk = true;
 	  resources = ( { type = "fip"; name = "fip1"; address = "$VIP/24"; check = "50ms"; } ); } );
 	CONF
 }

@@ -20,7 +20,7 @@ corosync_conf() {
 	}
 	quorum {
 	  provider: corosync_votequorum
-	  $([ "$(echo $NODES | wc -w)" = 2 ] && echo "two_node: 1")
+	  $([ "$(wc -w <<<"$NODES")" = 2 ] && echo "two_node: 1")
 	}
 	logging {
 	  to_syslog: no
@@ -90,7 +90,7 @@ start_node() {
 after_start() {         # once per cluster: the resource
 	local i f=${NODES%% *}
 	[ -e "$WORK/configured" ] && return
-	for i in $(seq 60); do enter "$f" crm_mon -1 2>/dev/null | grep -q "Online:.*$(echo $NODES | sed 's/ /.*/g')" && break; sleep 1; done
+	for _ in $(seq 60); do enter "$f" crm_mon -1 2>/dev/null | grep -q "Online:.*${NODES// /.*}" && break; sleep 1; done
 	enter "$f" crm_attribute -n stonith-enabled -v "$([ -n "${P_fence:-}" ] && echo true || echo false)"
 	enter "$f" crm_attribute -t rsc_defaults -n resource-stickiness -v 100
 	[ -z "${P_fence:-}" ] || enter "$f" cibadmin -o resources -C -X "<primitive id='fence' class='stonith' type='fence_dummy'><instance_attributes id='fi'>
