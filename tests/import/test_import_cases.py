@@ -177,7 +177,7 @@ KEEPALIVED = [
     ('no prefix', [vrrp('a', addresses='10.0.0.9')], {'web-ip': 'a'}, ["address = '10.0.0.9/32'"]),
     ('another interface', [vrrp('a', addresses='10.0.0.9/24 dev eth1')], {'web-ip': 'a'}, ["interface = 'eth1'"]),
     ('lines for one node', [('one.conf', b'vrrp_instance web {\n@a priority 90\n@b priority 110\nvirtual_router_id 5\nvirtual_ipaddress {\n'
-                                        b'10.0.0.9/24\n}\n}')], {'web-ip': 'ba'}, []),
+                             b'10.0.0.9/24\n}\n}')], {'web-ip': 'ba'}, []),
     ('a definition of several lines', [('one.conf', TEMPLATE + b'$NAME=web\n$ID=5\n$ONE\n$NAME=db\n$ID=6\n${ONE}')], {'web-ip': 'ba', 'db-ip': 'ba'},
      ["address = '10.0.6.9/24'", "interface = 'eth5'"]),
     ('a list of definitions', [('one.conf', TEMPLATE + b'~LST({NAME, ID}, {web, 5},{db,6}) $ONE')], {'web-ip': 'ba', 'db-ip': 'ba'},

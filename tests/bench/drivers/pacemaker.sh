@@ -82,13 +82,13 @@ start_node() {
 	local n=$1 w=$WORK/$1 i
 	kill -0 "$(holder "$n")" 2>/dev/null || { rm -f "$w/holder"; make_holder "$n"; }
 	setsid nsenter -t "$(holder "$n")" -m -u -n corosync -f >>"$w/log" 2>&1 </dev/null &
-	for i in 1 2 3 4 5 6 7 8 9; do enter "$n" corosync-cfgtool -s >/dev/null 2>&1 && break; sleep 0.3; done
+	for _ in 1 2 3 4 5 6 7 8 9; do enter "$n" corosync-cfgtool -s >/dev/null 2>&1 && break; sleep 0.3; done
 	PCMK_logfile=$w/pacemaker.log PCMK_logfacility=none setsid nsenter -t "$(holder "$n")" -m -u -n \
 		pacemakerd -f >>"$w/log" 2>&1 </dev/null &
 }
 
 after_start() {         # once per cluster: the resource
-	local i f=${NODES%% *}
+	local f=${NODES%% *}
 	[ -e "$WORK/configured" ] && return
 	for _ in $(seq 60); do enter "$f" crm_mon -1 2>/dev/null | grep -q "Online:.*${NODES// /.*}" && break; sleep 1; done
 	enter "$f" crm_attribute -n stonith-enabled -v "$([ -n "${P_fence:-}" ] && echo true || echo false)"
