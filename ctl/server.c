@@ -512,6 +512,7 @@ struct ctl_server *ctl_server_free(struct ctl_server *server)
 	server->accept = sd_event_source_disable_unref(server->accept);
 	server->accept_pause = sd_event_source_disable_unref(server->accept_pause);
 	while ((conn = LIST_FIRST(&server->conns))) {
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): conn_free() unlinks conn */
 		(void)conn_flush(conn); /* a last reply, if the socket takes it */
 		conn_free(conn);
 	}

@@ -301,6 +301,7 @@ static bool find_disks(struct work *w)
 	const char *device = w->wanted->device;
 
 	w->disks.n = 0;
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): done() frees w->device */
 	return (w->wanted->lvm ? reserve_add_group(&w->disks, device, w->why)
 			       : reserve_add_disks(&w->disks, w->device, w->why)) >= 0;
 }
@@ -344,6 +345,7 @@ static enum reserve_result look_at_disks(struct work *w)
 	w->disks.n = 0;
 	return reserve_add_disks(&w->disks, w->device, w->why) < 0
 		       ? RESERVE_FAILED
+		       /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): done() frees w->device */
 		       : reserve_look(&w->disks, &w->note.node, w->why);
 }
 

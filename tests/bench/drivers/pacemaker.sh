@@ -79,7 +79,7 @@ make_holder() {
 }
 
 start_node() {
-	local n=$1 w=$WORK/$1 i
+	local n=$1 w=$WORK/$1
 	kill -0 "$(holder "$n")" 2>/dev/null || { rm -f "$w/holder"; make_holder "$n"; }
 	setsid nsenter -t "$(holder "$n")" -m -u -n corosync -f >>"$w/log" 2>&1 </dev/null &
 	for _ in 1 2 3 4 5 6 7 8 9; do enter "$n" corosync-cfgtool -s >/dev/null 2>&1 && break; sleep 0.3; done
