@@ -164,6 +164,10 @@ QUICK_CONFIGURATIONS = ('pair', 'k_dark_cold', 'f_lives', 't_two', 'q_hold', 'v_
 QUICK_MUTANTS = ('no_wait', 'k_k6_old', 'f_takeover', 't_a3', 'q_start', 'v_freeze', 'r_forgot',
                  's_free')
 
+# Only these searches run long enough to repay an optimized build and a large hash table. The size
+# of the table affects only the speed, because colliding states are chained.
+LONG_SEARCHES = ('witness', 'three', 'moves', 'calm', 's_sites', 's_pledge', *FULL_CONFIGURATIONS)
+
 
 class Search:
     """One run of the verifier. Its files stay in build/model/NAME."""
@@ -191,12 +195,12 @@ class Search:
             self.fail(f'{command[0]} exited with status {result.returncode}', result.stdout)
         return result.stdout
 
-    def verify(self, optimization):
+    def verify(self, long=False):
         """Generates, compiles and runs the verifier, and returns its report."""
         self.run('spin', '-a', *self.definitions, self.model)
-        self.run('gcc', optimization, '-w', '-DSAFETY', '-DNOREDUCE', '-DNOCOMP',
-                 f'-DMEMLIM={7000 if FULL else 2900}', '-o', 'pan', 'pan.c')
-        report = self.run('./pan', '-m100000', '-w24')
+        self.run('gcc', '-O2' if long else '-Og', '-fwhole-program', '-w', '-DSAFETY', '-DNOREDUCE',
+                 '-DNOCOMP', f'-DMEMLIM={7000 if FULL else 2900}', '-o', 'pan', 'pan.c')
+        report = self.run('./pan', '-m100000', '-w24' if long else '-w22')
         for path in glob.glob(os.path.join(self.directory, 'pan*')):
             os.unlink(path)
         print(report)
@@ -227,7 +231,7 @@ def cases(table, quick, marks=()):
     *cases(FULL_CONFIGURATIONS if FULL else {}, (), [pytest.mark.timeout(3600)])])
 def test_invariants_hold(name, definitions):
     search = Search(name, model_of(name), definitions)
-    report = search.verify('-O2')
+    report = search.verify(long=name in LONG_SEARCHES)
     if not re.search(r'errors: 0$', report, re.M):
         search.fail('the search found an error', search.counterexample())
     if re.search('not completed|max search depth too small|[Ss]earch truncated', report):
@@ -238,7 +242,7 @@ def test_invariants_hold(name, definitions):
 def test_mutant_is_found(name, definitions):
     rule = (name[2:] if name[:2] in MODELS else name).removesuffix('_i4')
     search = Search(f'mutant_{name}', model_of(name), f'{definitions} MUTANT_{rule.upper()}')
-    report = search.verify('-O0' if name[:2] in MODELS else '-O1')
+    report = search.verify()
     steps = search.counterexample()
     print(steps)
     # Any other error, such as a deadlock, does not show that an invariant detects the mutant.
