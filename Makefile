@@ -59,7 +59,10 @@ HARDEN   := $(if $(SAN),,-D_FORTIFY_SOURCE=2) -fstack-protector-strong -fPIE
 OPT      := -O2 -g
 CFLAGS    = -std=gnu17 -fms-extensions $(OPT) $(WARN) $(HARDEN) $(if $(SAN),-fsanitize=$(SAN) -fno-omit-frame-pointer) \
             $(if $(COV),--coverage -DHF_COVERAGE)
-$(B)/obj/tests/unit/%.o $(B)/obj/tests/fuzz/%.o: OPT := -O1 -g # half the time; they run no hot loops of their own
+# Test code compiles up to four times faster without optimization, which _FORTIFY_SOURCE needs.
+$(B)/obj/tests/unit/%.o: OPT := -O0 -g
+$(B)/obj/tests/unit/%.o: HARDEN := $(filter-out -D_FORTIFY_SOURCE=%,$(HARDEN))
+$(B)/obj/tests/fuzz/%.o: OPT := -O1 -g # half the time; they run no hot loops of their own
 LDFLAGS   = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV),--coverage)
 
 # ---- modules: one archive per folder, from every .c in it but main.c and main_*.c ----

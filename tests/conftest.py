@@ -4,9 +4,15 @@ import os
 
 import pytest
 
-from harness import environment
+from harness import cmocka, environment
 
 os.umask(0o022)  # some tests run programs as other users, which must be able to read their files
+
+
+def pytest_collect_file(file_path, parent):
+    if file_path.match('tests/unit/test_*.c') or file_path.match('tests/stories/*.story'):
+        return cmocka.Program.from_parent(parent, path=file_path)
+    return None
 
 
 def pytest_collection_modifyitems(items):

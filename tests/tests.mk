@@ -1,7 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Test targets. `check` is their sum; each can be run alone.
 
-TEST_LIBS := $(LIBS)
+TEST_LIBS := $(LIBS) $(B)/lib/libtest.a
+$(B)/lib/libtest.a: $(B)/obj/tests/unit/core_world.o
+	$(call say,AR,$@)mkdir -p $(@D); rm -f $@; ar rcs $@ $^
+# The only test code that runs hot loops of its own.
+$(patsubst %,$(B)/obj/tests/unit/%.o,core_world test_store_anomaly test_kernel_lease test_site_terms): OPT := -O2 -g
+# Debug information more than doubles the time of a link. DEBUG=1 keeps it, as sanitizers do.
+$(B)/test/%: private LDFLAGS += $(if $(SAN)$(DEBUG),,-Wl$(comma)--strip-debug)
 
 # $(call pytest,ARGUMENTS): runs the tests that ARGUMENTS select. PYTEST_ARGS adds options.
 pytest = $(Q)BUILD=$(B) CC=$(CC) tests/run-in-namespace /usr/bin/python3 -m pytest -q $(1) $(PYTEST_ARGS)
@@ -28,7 +34,7 @@ $(B)/test/test_manager: | $(B)/bin/holdfast-manager
 $(B)/test/test_monitor: | $(B)/bin/holdfast-work
 check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(needs) check
-	$(Q)BUILD=$(B) JOBS=$(or $(JOBS),6) tests/unit/run $(UNIT_TESTS)
+	$(call pytest,-n $(or $(JOBS),6) --dist loadfile -m "not root and not netns" tests/unit tests/stories tests/golden)
 
 check-sim: $(B)/bin/holdfast-sim ## cluster simulation and its mutants
 	$(needs) check
@@ -52,9 +58,9 @@ fuzz: ## fuzz with libFuzzer: make fuzz [T=wire] [SECONDS=60]
 	$(needs) fuzz
 	$(Q)BUILD=$(B) tests/fuzz/libfuzzer "$(or $(T),$(FUZZ_TARGETS))" $(or $(SECONDS),60)
 
-check-net: $(PROGRAMS) $(UNIT_TESTS) ## floating IPs and heartbeats in network namespaces (root)
+check-net: $(PROGRAMS) $(UNIT_TESTS) ## the cmocka tests that need the kernel: namespaces, eBPF, loop devices, cgroups, other users (root)
 	$(needs) check
-	$(Q)BUILD=$(B) CC=$(CC) tests/net/run $(filter $(B)/test/test_netns_% $(B)/test/test_story_netns_%,$(UNIT_TESTS))
+	$(call pytest,-n $(or $(JOBS),6) --dist loadfile -m "root or netns" tests/unit tests/stories)
 
 # Fence agents against ipmi_sim, a Modbus server and fence-agents, on loopback.
 $(B)/test/fence_pdu: $(B)/obj/tests/fence/fence_pdu.o

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
 # Nothing fails, but the network carries nothing for a moment (`detection_time` 250 ms).
 use kernels
 

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
 # What a kernel grants in the name of its agent (docs/kernel.md, rules K8 to K10).
 use kernels
 

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
 # Where groups go when their node or they themselves fail (rules G8 to G11, G20).
 use groups
 

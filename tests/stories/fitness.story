@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
 # Nodes that are not fit for a group: monitors (rule G5) and obstacles (rule G16).
 use groups
 include tests/stories/fitness.h

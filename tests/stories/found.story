@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
 # What runs though no agent has started it (rule G22). r1 does; r0 is an address, or a disk.
 use monitors
 

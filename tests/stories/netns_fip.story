@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: netns
 # Floating IPs against the real kernel: what should work. Needs root.
 about network
 use network

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: root
 # The lease in the real kernel beside others who use tc, who make interfaces, and who forward
 # through this node. Needs root.
 about kernel_path

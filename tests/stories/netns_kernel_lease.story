@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: root
 # Floating IPs under lease, in the real kernel. Whether a lease is valid is decided by the programs
 # alone: nothing here renews anything while it waits. Needs root.
 about kernel_path

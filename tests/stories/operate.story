@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
 # Orders about nodes and the cluster, and an agreed configuration (rules N4, O1 to O6, C1, C2).
 use orders
 include tests/stories/operate.h

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
 # The timeout ratio (rules R1 to R6). The world has a timeout of 30 ms and a lease of 40 ms. It
 # checks at each sending that a lease is on disk before it is told (P4), and at each step that
 # nothing has two owners.
@@ -108,7 +109,7 @@ story the longest lease leaves the disk when those grants are over, not before
 	slow disk on n1; wait 200ms; next[n1].lease_max_us = 40ms
 	# a new ratio that comes while that is being written waits for its own write
 	n0 sets ratio 10 for 1min -> NONE; n1.cluster.lease_us = 40ms
-	call disk_done n1; wait 100ms; disk[n1].lease_max_us = 40ms; n1.cluster.lease_us = 40ms
+	call finish_write n1; wait 100ms; disk[n1].lease_max_us = 40ms; n1.cluster.lease_us = 40ms
 	quick disk on n1; wait 100ms; ratio 10 is in force
 
 story a restart waits for the longest lease that its predecessor granted (L5)

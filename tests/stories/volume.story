@@ -53,7 +53,7 @@ story writes do not go on before the row is on the disks of a majority (U4a)
 	the copies lose each other; wait 100ms
 	the row names {n0}; not n0 writes alone; no event VOLUME_WAITS
 	wait 10s; event VOLUME_WAITS once
-	set disk_slow[n1]=no; call disk_done n1; wait 100ms; n0 writes alone
+	set disk_slow[n1]=no; call finish_write n1; wait 100ms; n0 writes alone
 
 story writes go on although a member cannot write its state file (U4)
 	started; set disk_fails[n2]=yes

@@ -343,6 +343,8 @@ static inline int run_as(struct fixture *f, uid_t uid, const gid_t *gids, size_t
 
 	assert_true(pid >= 0);
 	if (pid == 0) {
+		if (uid == geteuid() && n_gids == 1 && gids[0] == getegid())
+			_exit(child()); /* setgroups() would need privileges */
 		if (setgroups(n_gids - 1, gids + 1) < 0 ||
 		    setresgid(gids[0], gids[0], gids[0]) < 0 || setresuid(uid, uid, uid) < 0)
 			_exit(99);

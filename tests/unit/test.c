@@ -2,7 +2,10 @@
 #include "tests/unit/test.h"
 
 #include <errno.h>
+#include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #define TESTS_MAX 256
 
@@ -24,10 +27,25 @@ void tests_add(const struct CMUnitTest *test, unsigned int line)
 	lines[at] = line;
 }
 
+/* $TESTS_EXCLUDED lists the cases that pytest has not selected, each between two newlines. */
+static bool is_excluded(const char *name)
+{
+	const char *list = getenv("TESTS_EXCLUDED");
+	char line[1024];
+
+	(void)snprintf(line, sizeof line, "\n%s\n", name);
+	return list && strstr(list, line);
+}
+
 int tests_run(CMFixtureFunction setup, CMFixtureFunction teardown)
 {
-	return _cmocka_run_group_tests(program_invocation_short_name, tests, n_tests, setup,
-				       teardown);
+	static struct CMUnitTest selected[TESTS_MAX];
+	size_t n = 0;
+
+	for (size_t i = 0; i < n_tests; i++)
+		if (!is_excluded(tests[i].name))
+			selected[n++] = tests[i];
+	return _cmocka_run_group_tests(program_invocation_short_name, selected, n, setup, teardown);
 }
 
 __attribute__((weak)) int main(int argc, char **argv)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Real channels of several nodes with small agents: calls, rights, keys, links, slow readers. */
+#include "tests/unit/as_root.h"
 #include "tests/unit/channel_nodes.h"
 
 #define BIG	     60000
@@ -104,11 +105,13 @@ static int child_readers(void)
 	return seteuid(0) < 0 || connect_host(node1, "node2", &client) < 0 ? 22 : 0;
 }
 
+/* pytest: root */
 CHANNEL_TEST(readers)
 {
 	run_as(getgrnam("nogroup")->gr_gid, child_readers);
 }
 
+/* pytest: root */
 CHANNEL_TEST(rights)
 {
 	run_as(getgrnam("nogroup")->gr_gid, child_view);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What others may send to the channel's port: each gets a clear line in the log and nothing else,
  * and the members go on. */
+#include "tests/unit/as_root.h"
 #include "tests/unit/channel_nodes.h"
 
 /* A TCP connection to node2's channel from this address. */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The command line, what completes it, and commands that need no agent. */
+#define AS_ROOT_SOCKETS_ONLY
+#include "tests/unit/as_root.h"
 #include "tests/unit/cli_world.h"
 #include "include/transaction.h"
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Commands that change something, the questions before them, and the right to give them. */
+#include "tests/unit/as_root.h"
 #include "tests/unit/cli_world.h"
 
 #include <fcntl.h>
@@ -181,6 +182,7 @@ TEST(confirmation_on_terminal)
 			   "Cycle the power of node beta? [y/N] ");
 }
 
+/* pytest: root */
 TEST(permission)
 {
 	int status;

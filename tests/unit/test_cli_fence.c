@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The commands of fencing. */
+#include "tests/unit/as_root.h"
 #include "tests/unit/cli_world.h"
 
 TEST(fence_status)

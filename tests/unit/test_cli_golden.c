@@ -137,9 +137,8 @@ static json_t *load(const char *name)
 	return status;
 }
 
-static void test_golden(void **state)
+static void check_golden(const char *name)
 {
-	const char *name = *state;
 	json_t *status = load(name);
 
 	for (size_t i = 0; i < sizeof(views) / sizeof(*views); i++)
@@ -163,9 +162,8 @@ static void check_columns(const char *name, const char *suffix)
 	free(text);
 }
 
-static void test_fence(void **state)
+static void check_fence(const char *name)
 {
-	const char *name = *state;
 	json_t *reply = load(name);
 	bool history = strcmp(name, "fence-history") == 0;
 	const struct view *all = history ? history_views : fence_views;
@@ -177,10 +175,9 @@ static void test_fence(void **state)
 	json_decref(reply);
 }
 
-static void test_disk(void **state)
+static void check_disk(const char *name)
 {
 	static const struct view view = {"disk", false, render_disk, 0, false, NULL};
-	const char *name = *state;
 	json_t *disk = load(name);
 
 	check(name, disk, &view);
@@ -252,9 +249,8 @@ static const struct {
 	 "1\n"},
 };
 
-static void test_parsers(void **state)
+TEST(parsers)
 {
-	(void)state;
 	for (size_t i = 0; i < sizeof(parsers) / sizeof(*parsers); i++) {
 		char command[512], got[4096];
 		size_t n;
@@ -273,37 +269,36 @@ static void test_parsers(void **state)
 	}
 }
 
-#define GOLDEN(name)                                          \
-	{                                                     \
-		name, test_golden, NULL, NULL, (void *)(name) \
+#define GOLDEN_TEST(what, check, name) \
+	TEST(what)                     \
+	{                              \
+		check(name);           \
 	}
 
-#define FENCE(name)                                          \
-	{                                                    \
-		name, test_fence, NULL, NULL, (void *)(name) \
-	}
-
-#define DISK(name)                                          \
-	{                                                   \
-		name, test_disk, NULL, NULL, (void *)(name) \
-	}
+GOLDEN_TEST(healthy, check_golden, "healthy")
+GOLDEN_TEST(failover, check_golden, "failover")
+GOLDEN_TEST(node_down, check_golden, "node-down")
+GOLDEN_TEST(no_quorum, check_golden, "no-quorum")
+GOLDEN_TEST(stopped, check_golden, "stopped")
+GOLDEN_TEST(long_names, check_golden, "long-names")
+GOLDEN_TEST(nodes_32, check_golden, "nodes-32")
+GOLDEN_TEST(hostile, check_golden, "hostile")
+GOLDEN_TEST(monitors, check_golden, "monitors")
+GOLDEN_TEST(suspended, check_golden, "suspended")
+GOLDEN_TEST(kernel, check_golden, "kernel")
+GOLDEN_TEST(kernel_refused, check_golden, "kernel-refused")
+GOLDEN_TEST(fencing, check_golden, "fencing")
+GOLDEN_TEST(quorum_disk, check_golden, "quorum-disk")
+GOLDEN_TEST(fence_normal, check_fence, "fence-normal")
+GOLDEN_TEST(fence_orders, check_fence, "fence-orders")
+GOLDEN_TEST(fence_hostile, check_fence, "fence-hostile")
+GOLDEN_TEST(fence_history, check_fence, "fence-history")
+GOLDEN_TEST(disk_status, check_disk, "disk-status")
+GOLDEN_TEST(disk_empty, check_disk, "disk-empty")
+GOLDEN_TEST(disk_dump, check_disk, "disk-dump")
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
-		GOLDEN("healthy"),	GOLDEN("failover"),
-		GOLDEN("node-down"),	GOLDEN("no-quorum"),
-		GOLDEN("stopped"),	GOLDEN("long-names"),
-		GOLDEN("nodes-32"),	GOLDEN("hostile"),
-		GOLDEN("monitors"),	GOLDEN("suspended"),
-		GOLDEN("kernel"),	GOLDEN("kernel-refused"),
-		GOLDEN("fencing"),	GOLDEN("quorum-disk"),
-		FENCE("fence-normal"),	FENCE("fence-orders"),
-		FENCE("fence-hostile"), FENCE("fence-history"),
-		DISK("disk-status"),	DISK("disk-empty"),
-		DISK("disk-dump"),	cmocka_unit_test(test_parsers),
-	};
-
 	setenv("TZ", "UTC", 1);
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return tests_run(NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Commands that show something: status, lists, events, explanations. */
 #include "cli/tool.h"
+#include "tests/unit/as_root.h"
 #include "tests/unit/cli_world.h"
 
 TEST(status_exit)

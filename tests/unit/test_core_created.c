@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: compute */
 /*
  * A replicated volume is being created (docs/volumes.md, H2) while nodes come, go, hang or lose
  * each other, at each moment of it: it ends in a volume that can be used. What DRBD and the program
@@ -232,7 +233,7 @@ static void end_fault(struct world *w, enum fault fault, uint8_t node)
 			start_agent(w, i);
 		if (w->disk_slow[i]) {
 			w->disk_slow[i] = false;
-			disk_done(w, i);
+			finish_write(w, i);
 		}
 	}
 }

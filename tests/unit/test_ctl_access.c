@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Who may do what at the control socket, and how many are served. */
+#include "tests/unit/as_root.h"
 #include "tests/unit/ctl_world.h"
 
 /* Skips a test that becomes other users. */
@@ -169,6 +170,7 @@ static int child_cannot_lower(void)
 	return 0;
 }
 
+/* pytest: root */
 TEST(lower, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -181,6 +183,7 @@ TEST(lower, setup, teardown)
 	assert_int_equal(run_as(f, NOBODY, (gid_t[]){group->gr_gid}, 1, child_signs), 0);
 }
 
+/* pytest: root */
 TEST(permissions, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -245,6 +248,7 @@ static int child_hoard(void)
 	return served;
 }
 
+/* pytest: root */
 TEST(slots_of_users, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -288,6 +292,7 @@ static int child_crowd(void)
 	return 0;
 }
 
+/* pytest: root */
 TEST(crowd, setup, teardown)
 {
 	struct fixture *f = *state;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Clients of the control socket that read slowly, go away or come in floods. */
+#include "tests/unit/as_root.h"
 #include "tests/unit/ctl_world.h"
 
 #include <sys/resource.h>
@@ -210,7 +211,7 @@ TEST(flood, setup, teardown)
 	assert_true(sd_event_add_time_relative(f->event, &tick, CLOCK_MONOTONIC, 1000, 1, on_tick,
 					       &ticks) >= 0);
 	assert_true(sd_event_source_set_enabled(tick, SD_EVENT_ONESHOT) >= 0);
-	assert_int_equal(run_as(f, 0, (gid_t[]){0}, 1, child_flood), 0);
+	assert_int_equal(run_as(f, geteuid(), (gid_t[]){getegid()}, 1, child_flood), 0);
 	print_message("%u ticks of 1 ms in 500 ms of flood\n", ticks);
 	assert_true(ticks >= 10);
 	sd_event_source_disable_unref(tick);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /* File systems on loop devices: mounted, used by others, unmounted; taken over from a node that has
  * died. Each test has mounts of its own (root). */
 #include "disk/mount.h"

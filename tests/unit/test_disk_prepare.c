@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /* A quorum disk is made, shown and unmade, on loop devices (root). What is refused stays as it
  * is. */
 #include "disk/quorum.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /*
  * The program that works on the quorum disk, two of them as on two nodes, on a disk that fails in
  * every way at every call (root). A round that says "done" is done.

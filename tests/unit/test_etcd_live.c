@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: netns */
 /*
  * The process that asks etcd, with a real one on loopback: it goes on when logins are switched on,
  * when the password changes, and when nobody knows names any more; it leaves no history behind.

@@ -3,6 +3,7 @@
 #include "fence/agents/api_internal.h"
 #include "fence/agents/run.h"
 
+#include "tests/unit/as_root.h"
 #include "tests/unit/test.h"
 #include "util/clock.h"
 
@@ -173,6 +174,18 @@ TEST(deadline)
 	assert_true(ha_time_since(clock_boot(), begin) < 20000000);
 }
 
+/* pytest: root */
+TEST(file_of_another_user)
+{
+	char real[FENCE_PATH_SIZE];
+	struct fence_error error;
+
+	assert_int_equal(chown(put("s", 0600, "x"), 65534, 65534), 0);
+	assert_true(fence_path_check(put("s", 0600, "x"), true, real, &error) < 0);
+	assert_non_null(strstr(error.text, "does not belong to root"));
+	assert_int_equal(unlink(put("s", 0600, "x")), 0);
+}
+
 TEST(root_only)
 {
 	char real[FENCE_PATH_SIZE], link_path[128], inner[128], path[160];
@@ -184,9 +197,6 @@ TEST(root_only)
 	assert_non_null(strstr(error.text, "can be read by users other"));
 	assert_true(fence_path_check(put("s", 0620, "x"), false, real, &error) < 0);
 	assert_non_null(strstr(error.text, "can be written by users other"));
-	assert_int_equal(chown(put("s", 0600, "x"), 65534, 65534), 0);
-	assert_true(fence_path_check(put("s", 0600, "x"), true, real, &error) < 0);
-	assert_non_null(strstr(error.text, "does not belong to root"));
 	assert_true(fence_path_check("relative", true, real, &error) < 0);
 	assert_true(fence_path_check(dir, true, real, &error) < 0);
 	assert_true(fence_path_check("/nowhere/at/all", true, real, &error) < 0);
@@ -259,7 +269,5 @@ TEST(secrets)
 
 int main(void)
 {
-	if (getuid() != 0)
-		return 77;
 	return tests_run(set_up, tear_down);
 }

@@ -3,6 +3,7 @@
  * for agents and secrets are files of root. */
 #include "fence/tool.h"
 #include "include/fence.h"
+#include "tests/unit/as_root.h"
 #include "tests/unit/support.h"
 
 #include <sysexits.h>
@@ -335,6 +336,7 @@ TOOL_TEST(secrets)
 
 	add(w, "secret", "");
 	EACH (row, table) {
+		(void)unlink(in_scratch("secret")); /* it may be read-only */
 		scratch_write("secret", row->text, row->mode);
 		if (row->says) {
 			fails(w, FENCE_VERB_OFF, row->says);
@@ -343,10 +345,17 @@ TOOL_TEST(secrets)
 			confirms(w);
 		}
 	}
-	assert_int_equal(chown(in_scratch("secret"), 1, 0), 0);
-	fails(w, FENCE_VERB_OFF, "does not belong to root");
 	(void)unlink(in_scratch("secret"));
 	fails(w, FENCE_VERB_OFF, "No such file");
+}
+
+/* pytest: root */
+TOOL_TEST(secret_of_another_user)
+{
+	add(w, "secret", "");
+	scratch_write("secret", SECRET "\n", 0600);
+	assert_int_equal(chown(in_scratch("secret"), 1, 0), 0);
+	fails(w, FENCE_VERB_OFF, "does not belong to root");
 }
 
 /* Nor is an agent run that somebody else could have written, or that is not there. */
@@ -662,11 +671,4 @@ TEST(lines)
 	assert_true(line.step.ok);
 	assert_int_equal(line.step.took_us, 7);
 	assert_string_equal(line.step.plug, "");
-}
-
-int main(void)
-{
-	if (geteuid() != 0) /* agents and secrets are files of root */
-		return 0;
-	return tests_run(NULL, NULL);
 }

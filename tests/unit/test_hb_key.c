@@ -142,6 +142,7 @@ TEST(permissions, make_folder, remove_folder)
 	}
 }
 
+/* pytest: root */
 TEST(owner, make_folder, remove_folder)
 {
 	const struct folder *f = *state;

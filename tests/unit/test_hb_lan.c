@@ -135,6 +135,8 @@ TEST(parts, NULL, net_teardown)
 }
 
 /* After a stall the backlog of both links is one vector, and the sign of life of both. */
+/* pytest: root */
+/* Only CAP_NET_ADMIN allows a receive buffer beyond net.core.rmem_max. */
 LAN_TEST(backlog)
 {
 	for (uint64_t sequence = 1; sequence <= 400; sequence++)

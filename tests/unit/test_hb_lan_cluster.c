@@ -315,6 +315,7 @@ static void change_addresses(const char *verb, const char *first, const char *se
 }
 
 /* From here on tests change the namespace: they are the last ones. */
+/* pytest: netns */
 TEST(ipv6, NULL, stop_nodes)
 {
 	own_namespace();
@@ -325,6 +326,7 @@ TEST(ipv6, NULL, stop_nodes)
 }
 
 /* ::1 itself: a node alone, whose own datagram is not taken for a peer's. */
+/* pytest: netns */
 TEST(ipv6_loopback, NULL, stop_nodes)
 {
 	struct hb_lan_config config = two_nodes("::1", "::1");
@@ -368,6 +370,7 @@ static void flap(const char *first, const char *second)
 	stop_nodes(NULL);
 }
 
+/* pytest: netns */
 TEST(flap)
 {
 	own_namespace();

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /* The lease filter of the BPF programs, run by the kernel on frames (BPF_PROG_TEST_RUN). */
 #include "tests/unit/kernel_rig.h"
 

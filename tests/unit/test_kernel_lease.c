@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: compute */
 /*
  * Rules K1 to K9 (docs/kernel.md) on plain memory: hb/bpf/lease.h and hb/bpf/writer.h as the BPF
  * programs and the agent run them; and that a delegation is taken back without a gap while another

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /*
  * The BPF programs, run by the kernel on a corpus of frames (BPF_PROG_TEST_RUN): probes and what
  * looks like them. What devices do (tags in metadata, sums left to them, no link-layer header) is

@@ -4,6 +4,7 @@
  * client; and its copies of the agent's memory. For turns and failures see test_manager_turns.c.
  */
 #include "report/names.h"
+#include "tests/unit/as_root.h"
 #include "tests/unit/api_world.h"
 #include "tests/unit/ctl_world.h"
 #include "tests/unit/host_world.h"

@@ -122,6 +122,7 @@ static pid_t sleeper_with_number(pid_t pid)
 	return -1;
 }
 
+/* pytest: root */
 TEST(pid_that_was_used_again, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;
@@ -155,6 +156,7 @@ TEST(pid_that_was_used_again, monitor_world_setup, monitor_world_teardown)
 	end_process(other);
 }
 
+/* pytest: root */
 TEST(pid_file_below_run, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;

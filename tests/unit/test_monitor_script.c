@@ -123,6 +123,7 @@ TEST(script_background_child_ends_with_it, monitor_world_setup, monitor_world_te
 	}
 }
 
+/* pytest: root */
 TEST(script_user_and_environment, monitor_world_setup, monitor_world_teardown)
 {
 	struct monitor_world *w = *state;

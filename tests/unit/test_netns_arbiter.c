@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: netns */
 /* Asking arbiters, against the real kernel. Root; see tests/unit/netns.h. What the core would be
  * told waits in the queue of the host. */
 #include "tests/unit/netns.h"

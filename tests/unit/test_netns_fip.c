@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: netns */
 /* Floating IPs against the real kernel: what looks at packets, guards, times or hundreds of them.
  * The rest is told in tests/stories/netns_fip.story and netns_faults.story. */
 #include "tests/unit/fip_world.h"

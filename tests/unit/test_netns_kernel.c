@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /* The kernel path between namespaces: the programs answer by what the agent has told them, on all
  * kinds of devices. What they make of each frame is in test_kernel_prog.c. */
 #include "tests/unit/kernel_world.h"
@@ -190,8 +191,10 @@ static void check_over(struct kernel_world *k, const char *kind, const char *mor
 {
 	bool vlan = strstr(kind, "vlan id");
 
-	if (!succeeds("ip link add name over %s >/dev/null 2>&1", kind))
+	if (!succeeds("ip link add name over %s >/dev/null 2>&1", kind)) {
+		print_message("this kernel cannot create a device of %s\n", kind);
 		skip();
+	}
 	shell("%s && ip link set over up", more);
 	if (vlan)
 		shell_there(k->w, "ip link add name right.5 link right up type vlan id 5");
@@ -203,18 +206,20 @@ static void check_over(struct kernel_world *k, const char *kind, const char *mor
 	assert_false(ASK(k).gone);
 }
 
-#define OVER(name, kind, more)             \
+#define OVER_TEST(name, kind, more)        \
 	BARE_TEST(name)                    \
 	{                                  \
 		check_over(k, kind, more); \
 	}
 
-OVER(bridge, "type bridge", "ip link set left master over")
+OVER_TEST(bridge, "type bridge", "ip link set left master over")
 /* Its port has another hardware address: there it seems to be for somebody else. */
-OVER(bridge_with_address, "address 02:00:00:00:00:99 type bridge", "ip link set left master over")
-OVER(macvlan, "link left type macvlan mode bridge", "true")
-OVER(vlan, "link left type vlan id 5", "true")
-OVER(bond, "type bond mode active-backup", "ip link set left down && ip link set left master over")
+OVER_TEST(bridge_with_address, "address 02:00:00:00:00:99 type bridge",
+	  "ip link set left master over")
+OVER_TEST(macvlan, "link left type macvlan mode bridge", "true")
+OVER_TEST(vlan, "link left type vlan id 5", "true")
+OVER_TEST(bond, "type bond mode active-backup",
+	  "ip link set left down && ip link set left master over")
 
 /* A device without a link-layer header gets the programs for such; the test is its other end. */
 BARE_TEST(tun)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /* The kernel path between namespaces: agents that stop, die and follow each other. */
 #include "tests/unit/kernel_world.h"
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /*
  * The BPF programs at devices of a namespace: what BPF_PROG_TEST_RUN cannot do. What is written to
  * a TAP or TUN device comes in at it, what it sends is read from it: tags that the kernel moves

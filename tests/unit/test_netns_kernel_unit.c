@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /* Units under lease (rule K18): a cgroup with the program, put there as systemd does it. */
 
 #include "include/proc.h"

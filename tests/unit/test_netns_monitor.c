@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: netns */
 /* Monitors of the network, in namespaces: addresses that answer or do not, links that go, floating
  * IPs that are taken away, servers behind a silent network. */
 #include "netns.h"
@@ -252,6 +253,6 @@ TEST(silent_network, setup, teardown)
 int main(void)
 {
 	if (!netns_allowed())
-		return 0;
+		return 77;
 	return tests_run(NULL, NULL);
 }

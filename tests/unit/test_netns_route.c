@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: netns */
 /* Routes and rules that go with a floating IP, against the real kernel. Root; see netns.h. */
 #include "tests/unit/netns.h"
 #include "net/internal.h"

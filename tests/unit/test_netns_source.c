@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: netns */
 /* A node's own address stays the source of its connections. */
 #include "tests/unit/fip_world.h"
 
@@ -79,18 +80,18 @@ static void survive_changes(struct world *w, bool promote, bool pause, uint8_t p
 	shell("grep -q %d /proc/sys/net/ipv4/conf/left/promote_secondaries", promote);
 }
 
-#define CHANGES(name, promote, pause, prefix)               \
+#define CHANGES_TEST(name, promote, pause, prefix)          \
 	BARE_TEST(name)                                     \
 	{                                                   \
 		survive_changes(w, promote, pause, prefix); \
 	}
 
-CHANGES(prefix_24, false, false, 24)
-CHANGES(prefix_24_later, false, true, 24)
-CHANGES(prefix_24_promoted, true, true, 24)
-CHANGES(prefix_32, false, true, 32)
-CHANGES(prefix_open, true, true, 0)
-CHANGES(prefix_16, false, true, 16)
+CHANGES_TEST(prefix_24, false, false, 24)
+CHANGES_TEST(prefix_24_later, false, true, 24)
+CHANGES_TEST(prefix_24_promoted, true, true, 24)
+CHANGES_TEST(prefix_32, false, true, 32)
+CHANGES_TEST(prefix_open, true, true, 0)
+CHANGES_TEST(prefix_16, false, true, 16)
 
 /* The kernel removes a route when its source is gone, be it for a moment. */
 BARE_TEST(never_away)

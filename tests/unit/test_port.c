@@ -122,6 +122,7 @@ static int look_at_ports(void)
 	return port_needs_root(289) && !port_needs_root(290) ? 0 : 1;
 }
 
+/* pytest: netns */
 TEST(ports_of_root)
 {
 	pid_t pid = fork();

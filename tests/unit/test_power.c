@@ -173,7 +173,10 @@ TEST(sync_hangs)
 	if (pid == 0) {
 		(void)alarm(PATIENCE_US / USEC_PER_SEC);
 		/* whatever goes wrong here, it has no right to reboot this machine */
-		_exit(getuid() != 0 || setuid(NOBODY) == 0 ? power_main(2, argv) : EXIT_FAILURE);
+		/* EINVAL: root of a user namespace, which has no such right either. */
+		if (getuid() == 0 && setuid(NOBODY) < 0 && errno != EINVAL)
+			_exit(EXIT_FAILURE);
+		_exit(power_main(2, argv));
 	}
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_true(WIFEXITED(status));

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Real processes: results, floods, what a program gets and inherits. */
+#include "tests/unit/as_root.h"
 #include "tests/unit/proc_world.h"
 
 #include <errno.h>
@@ -121,6 +122,7 @@ TEST(inherits_nothing, setup, teardown)
 	assert_true(sid == 0 || sid == atoi(content(f, "pid")));
 }
 
+/* pytest: root */
 TEST(user, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -144,8 +146,6 @@ TEST(secrets, setup, teardown)
 	const struct proc_program program = {.secrets = secrets};
 	FILE *out;
 
-	if (geteuid() != 0)
-		skip();
 	(void)snprintf(file, sizeof file, "%s/secret", f->dir);
 	(void)snprintf(secret, sizeof secret, "PW=%s", file);
 	out = fopen(file, "we");

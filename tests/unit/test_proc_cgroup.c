@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /* Cgroups: what a program starts in sessions of its own. */
 #include "proc/cgroup.h"
 #include "tests/unit/proc_world.h"

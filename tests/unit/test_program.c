@@ -21,6 +21,7 @@ static int be_a_stranger(void)
 	return 0;
 }
 
+/* pytest: root */
 TEST(closed_folder)
 {
 	char folder[] = "/tmp/hf-program-XXXXXX", command[PATH_MAX], said[PATH_MAX] = "",

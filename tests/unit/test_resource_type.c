@@ -536,6 +536,7 @@ TEST(look_in_doubt, setup, teardown)
 }
 
 /* However often it is looked at: each watch takes descriptors for as long as the resource runs. */
+/* pytest: root */
 TEST(watched_once, setup, teardown)
 {
 	struct fixture *f = *state;

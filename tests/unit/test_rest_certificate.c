@@ -2,6 +2,7 @@
 /* The certificate of the REST gateway: made once, kept, never replaced; or the user's own. */
 
 #include "rest/certificate.h"
+#include "tests/unit/as_root.h"
 #include "tests/unit/test.h"
 #include "util/clock.h"
 #include "util/file.h"
@@ -259,9 +260,5 @@ static int teardown(void **state)
 
 int main(void)
 {
-	if (geteuid() != 0) {
-		fprintf(stderr, "SKIPPED: only root's keys are safe\n");
-		return 77;
-	}
 	return tests_run(setup, teardown);
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /* The privileged half of the REST gateway as a process, with a gateway made here, which does what a
  * client tells it: one line, one answer. */
 #include "tests/unit/rest_users.h"

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: root */
 /* What PAM says about a user, and what it means for the REST gateway. */
 #include "tests/unit/rest_users.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfastd --script`: what is run, and what is not. Needs root, for scripts are files of root. */
+/* `holdfastd --script`: what is run, and what is not. */
 #include "agent/api/script.h"
+#include "tests/unit/as_root.h"
 #include "tests/unit/test.h"
 
 #include <fcntl.h>
@@ -81,8 +82,11 @@ static int run_with(struct place *p, const char *name, const char *rights, const
 	int status = 0;
 	pid_t pid = fork();
 
-	if (pid == 0)
-		_exit(setgroups(2, groups) < 0 ? EX_NOPERM : script_main(log ? 5 : 3, argv));
+	if (pid == 0) {
+		/* Needs root. log_of_nobody, which depends on these groups, verifies them. */
+		(void)!setgroups(2, groups);
+		_exit(script_main(log ? 5 : 3, argv));
+	}
 	assert_true(pid > 0);
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_true(WIFEXITED(status));
@@ -111,8 +115,6 @@ TEST(what_is_run, set_up, tear_down)
 		{"", EX_USAGE},
 	};
 
-	if (geteuid() != 0)
-		skip();
 	for (size_t i = 0; i < sizeof table / sizeof *table; i++)
 		assert_int_equal(run(*state, table[i].name, NULL), table[i].code);
 }
@@ -122,14 +124,13 @@ TEST(loose_folder, set_up, tear_down)
 {
 	struct place *p = *state;
 
-	if (geteuid() != 0)
-		skip();
 	assert_int_equal(chmod(p->directory, 0777), 0);
 	assert_int_equal(run(p, "good", NULL), SCRIPT_REFUSAL_FOLDER);
 	assert_int_equal(chmod(p->directory, 0755), 0);
 	assert_int_equal(run(p, "good", NULL), 7);
 }
 
+/* pytest: root */
 TEST(of_somebody_else, set_up, tear_down)
 {
 	struct place *p = *state;
@@ -147,8 +148,6 @@ TEST(log, set_up, tear_down)
 	struct stat st;
 	FILE *f;
 
-	if (geteuid() != 0)
-		skip();
 	(void)snprintf(log, sizeof log, "%s", in(p, "log"));
 	assert_int_equal(run(p, "good", log), 7);
 	assert_int_equal(run(p, "good", log), 7);
@@ -167,8 +166,6 @@ TEST(bad_log, set_up, tear_down)
 	struct place *p = *state;
 	char log[128];
 
-	if (geteuid() != 0)
-		skip();
 	(void)snprintf(log, sizeof log, "%s", in(p, "link"));
 	assert_int_equal(run(p, "good", log), SCRIPT_REFUSAL_LOG);
 	assert_int_equal(mkfifo(in(p, "pipe"), 0600), 0);
@@ -201,6 +198,7 @@ static void read_file(const char *path, char *ret, size_t size)
 }
 
 /* The file is of nobody, and the script as much root as without it. */
+/* pytest: root */
 TEST(log_of_nobody, set_up, tear_down)
 {
 	char log[128], own[512], theirs[512], twice[1024];
@@ -239,6 +237,7 @@ static void make_bad_logs(struct place *p)
 	assert_int_equal(link(log, in(p, "open/name")), 0);
 }
 
+/* pytest: root */
 TEST(bad_log_of_nobody, set_up, tear_down)
 {
 	static const char *const names[] = {
@@ -268,6 +267,7 @@ TEST(bad_log_of_nobody, set_up, tear_down)
 }
 
 /* What it says of a process of nobody is a file of nobody, and no place for a log. */
+/* pytest: root */
 TEST(log_in_proc, set_up, tear_down)
 {
 	int ready[2], status;

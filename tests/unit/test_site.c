@@ -2,6 +2,7 @@
 /* Two real processes that connect sites, with small agents: how they find each other, what a site
  * may ask for, and who is sent away. What the agents hear stands in a file. */
 #include "include/site.h"
+#include "tests/unit/as_root.h"
 #include "tests/unit/test.h"
 #include "util/clock.h"
 #include "util/log.h"
@@ -348,6 +349,7 @@ static bool is_of_user(long pid, unsigned int uid)
 }
 
 /* Whoever takes over the process that reads what strangers send is not root. */
+/* pytest: root */
 TEST(nobody, setup, teardown)
 {
 	struct world *w = *state;

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: compute */
 /*
  * Two sites that tell each other their terms, in every order of events: messages that are lost,
  * late or repeated, a link that is cut, crashes between any two steps, orders that are given up.

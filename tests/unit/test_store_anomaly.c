@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: compute */
 /*
  * A failing disk. The real store on a simulated disk, the part of the store process played here:
  * the k-th call fails for every k, in every way, and then power is cut. What the next start reads

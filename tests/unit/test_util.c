@@ -329,6 +329,7 @@ static int drop_all_but(uint64_t kept)
 	return status;
 }
 
+/* pytest: root */
 TEST(capabilities)
 {
 	if (geteuid() != 0)

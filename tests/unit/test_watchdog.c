@@ -523,8 +523,15 @@ TEST(holder, setup)
 	assert_int_equal(waitpid(child, NULL, 0), child);
 	assert_false(watchdog_holder(path, who, sizeof who));
 	unlink(path);
-	/* a device, by its number */
-	fd = open("/dev/full", O_RDONLY | O_CLOEXEC);
+}
+
+/* pytest: root */
+TEST(holder_of_device_number)
+{
+	char path[64], who[64], expected[64];
+	int fd = open("/dev/full", O_RDONLY | O_CLOEXEC);
+
+	(void)snprintf(path, sizeof path, "/tmp/hf-watchdog-device-%d", getpid());
 	assert_int_equal(mknod(path, S_IFCHR | 0600, makedev(1, 7)), 0);
 	assert_true(watchdog_holder(path, who, sizeof who));
 	(void)snprintf(expected, sizeof expected, "test_watchdog (pid %d)", getpid());

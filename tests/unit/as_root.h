@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TESTS_AS_ROOT_H
+#define HF_TESTS_AS_ROOT_H
+
+/*
+ * The product trusts files that root owns and socket peers that run as root. In a program that
+ * includes this header, the files and sockets of the user who started the program are reported as
+ * root's, so the product's checks run unchanged without privileges. The functions below replace
+ * those of the C library at link time. They change nothing if full root starts the program.
+ */
+
+#include <fcntl.h>
+#include <string.h>
+#include <sys/auxv.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+static uid_t as_root(uid_t uid)
+{
+	return uid == getauxval(AT_EUID) ? 0 : uid;
+}
+
+/* For programs whose code compares the owner of a file with geteuid(). */
+#ifndef AS_ROOT_SOCKETS_ONLY
+static int stat_as_root(int directory, const char *path, struct stat *st, int flags)
+{
+	int r = fstatat(directory, path, st, flags);
+
+	if (r == 0)
+		st->st_uid = as_root(st->st_uid);
+	return r;
+}
+
+int stat(const char *path, struct stat *st)
+{
+	return stat_as_root(AT_FDCWD, path, st, 0);
+}
+
+int fstat(int fd, struct stat *st)
+{
+	return stat_as_root(fd, "", st, AT_EMPTY_PATH);
+}
+#endif
+
+/*
+ * The channel switches to the user nobody if getuid() is 0. A user namespace with a single user ID
+ * cannot do that, so its root is reported as the ordinary user that it really is.
+ */
+uid_t getuid(void)
+{
+	char mode[4] = "";
+	int fd = open("/proc/self/setgroups", O_RDONLY | O_CLOEXEC);
+
+	if (fd >= 0) {
+		(void)!read(fd, mode, sizeof mode);
+		(void)close(fd);
+	}
+	return memcmp(mode, "deny", sizeof mode) == 0 ? 65534 : (uid_t)getauxval(AT_UID);
+}
+
+int getsockopt(int fd, int level, int name, void *value, socklen_t *size)
+{
+	int r = (int)syscall(SYS_getsockopt, fd, level, name, value, size);
+	struct ucred *peer = value;
+
+	if (r == 0 && level == SOL_SOCKET && name == SO_PEERCRED)
+		peer->uid = as_root(peer->uid);
+	return r;
+}
+
+#endif
