@@ -10,6 +10,7 @@
  */
 
 #include <fcntl.h>
+#include <stdbool.h>
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/socket.h>
@@ -17,9 +18,26 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#define UNMAPPED_UID 65534
+
+static bool in_single_user_namespace(void)
+{
+	char mode[4] = "";
+	int fd = open("/proc/self/setgroups", O_RDONLY | O_CLOEXEC);
+
+	if (fd >= 0) {
+		(void)!read(fd, mode, sizeof mode);
+		(void)close(fd);
+	}
+	return memcmp(mode, "deny", sizeof mode) == 0;
+}
+
+/* In a user namespace the host's root, which owns /usr, has no user ID. */
 static uid_t as_root(uid_t uid)
 {
-	return uid == getauxval(AT_EUID) ? 0 : uid;
+	if (uid == getauxval(AT_EUID) || (uid == UNMAPPED_UID && in_single_user_namespace()))
+		return 0;
+	return uid;
 }
 
 /* For programs whose code compares the owner of a file with geteuid(). */
@@ -50,14 +68,7 @@ int fstat(int fd, struct stat *st)
  */
 uid_t getuid(void)
 {
-	char mode[4] = "";
-	int fd = open("/proc/self/setgroups", O_RDONLY | O_CLOEXEC);
-
-	if (fd >= 0) {
-		(void)!read(fd, mode, sizeof mode);
-		(void)close(fd);
-	}
-	return memcmp(mode, "deny", sizeof mode) == 0 ? 65534 : (uid_t)getauxval(AT_UID);
+	return in_single_user_namespace() ? UNMAPPED_UID : (uid_t)getauxval(AT_UID);
 }
 
 int getsockopt(int fd, int level, int name, void *value, socklen_t *size)

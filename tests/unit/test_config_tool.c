@@ -5,6 +5,7 @@
 #include "include/deciders.h"
 #include "include/resource.h"
 #include "resource/types.h"
+#include "tests/unit/as_root.h"
 #include "tests/unit/config_text.h"
 #include "tools/tools.h"
 
@@ -187,7 +188,7 @@ TEST(secrets_here)
 	assert_int_equal(chmod(file, 0600), 0);
 	memset(&report, 0, sizeof report);
 	config_check_surroundings(config, 0600, &report);
-	assert_int_equal(reported("other users can read"), geteuid() != 0);
+	assert_false(reported("other users can read"));
 	config_free(config);
 	(void)unlink(file);
 }

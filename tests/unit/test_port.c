@@ -36,7 +36,7 @@ struct child {
 };
 
 /* A process that holds a port, which the system chooses. */
-static struct child hold(int family, bool tcp, bool all)
+static struct child hold(int family, bool tcp, bool all, uid_t uid)
 {
 	struct child child = {.address = loopback(family, 0)};
 	socklen_t n = sizeof child.address;
@@ -49,7 +49,7 @@ static struct child hold(int family, bool tcp, bool all)
 	if (child.pid == 0) {
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		(void)prctl(PR_SET_NAME, "a\033holder");
-		if (geteuid() == 0 && setresuid(NOBODY, NOBODY, NOBODY) < 0)
+		if (setresuid(uid, uid, uid) < 0)
 			_exit(1);
 		fd = socket(family, tcp ? SOCK_STREAM : SOCK_DGRAM, 0);
 		if (all)
@@ -69,9 +69,9 @@ static struct child hold(int family, bool tcp, bool all)
 	return child;
 }
 
-static void check(int family, bool tcp, bool all)
+static void check(int family, bool tcp, bool all, uid_t uid)
 {
-	struct child child = hold(family, tcp, all);
+	struct child child = hold(family, tcp, all, uid);
 	struct sockaddr_storage address =
 		loopback(family, ((struct sockaddr_in *)&child.address)->sin_port);
 	struct port_holder holder;
@@ -79,7 +79,7 @@ static void check(int family, bool tcp, bool all)
 
 	assert_int_equal(port_find_holder(tcp, &address, &holder), 0);
 	assert_int_equal(holder.pid, child.pid);
-	assert_int_equal(holder.uid, geteuid() == 0 ? NOBODY : geteuid());
+	assert_int_equal(holder.uid, uid);
 	assert_string_equal(holder.name, "a?holder");
 	port_describe(&holder, text);
 	(void)snprintf(wanted, sizeof wanted, "process %d (a?holder) of user ", (int)child.pid);
@@ -89,13 +89,24 @@ static void check(int family, bool tcp, bool all)
 	assert_int_equal(port_find_holder(tcp, &address, &holder), -ENOENT);
 }
 
-TEST(holders)
+static void check_holders(uid_t uid)
 {
 	for (int tcp = 0; tcp < 2; tcp++) {
-		check(AF_INET, tcp, false);
-		check(AF_INET, tcp, true);
-		check(AF_INET6, tcp, false);
+		check(AF_INET, tcp, false, uid);
+		check(AF_INET, tcp, true, uid);
+		check(AF_INET6, tcp, false, uid);
 	}
+}
+
+TEST(holders)
+{
+	check_holders(geteuid());
+}
+
+/* pytest: root */
+TEST(holders_of_another_user)
+{
+	check_holders(NOBODY);
 }
 
 TEST(hidden)
