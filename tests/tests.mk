@@ -121,10 +121,10 @@ soak: $(PROGRAMS) ## endurance of real agents: make soak [MINUTES=10] [FLAPS=200
 	$(needs) check
 	$(Q)BUILD=$(B) MINUTES=$(MINUTES) FLAPS=$(FLAPS) tests/e2e/soak
 DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel $(if $(filter 1,$(KEEP)),holdfast-rest holdfast-tool))
-demo: ##! a cluster on this machine loses a node, and its service moves; KEEP=1 leaves it running, with its page
+demo: ##! a cluster on this machine loses a node, and its service moves; KEEP=1 leaves it running for you to use
 	$(needs) demo
 	+$(Q)tests/build $(DEMO)
-	$(Q)BUILD=$(B) KEEP=$(KEEP) tests/run-in-namespace tests/demo/demo
+	$(Q)BUILD=$(B) KEEP=$(KEEP) tests/demo/demo
 $(B)/test/bench_probe $(B)/test/bench_beats: $(B)/test/bench_%: $(B)/obj/tests/bench/%.o
 	$(call own_link)
 bench: $(PROGRAMS) $(B)/test/bench_probe $(B)/test/bench_beats $(B)/test/bench_least ## Holdfast beside keepalived and Node.js, 15 min; PUBLISH=1 also writes docs/benchmarks.md (root)

@@ -2,6 +2,9 @@
 /* Preloaded into holdfastd when an ordinary user runs the demo without a user namespace. holdfastd
  * refuses files that do not belong to root, so the user and the user's files appear as root's. */
 #include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -29,6 +32,36 @@ int fstat(int fd, struct stat *st)
 uid_t geteuid(void)
 {
 	return 0;
+}
+
+/* A replacement for a file gets the owner that stat() reported for the original. */
+int fchown(int fd, uid_t uid, gid_t gid)
+{
+	return fchownat(fd, "", uid == 0 ? getuid() : uid, gid, AT_EMPTY_PATH);
+}
+
+/* Only root may change the configuration or relay a command from another node. */
+int getsockopt(int fd, int level, int name, void *value, socklen_t *length)
+{
+	int r = (int)syscall(SYS_getsockopt, fd, level, name, value, length);
+	struct ucred *peer = value;
+
+	if (r == 0 && level == SOL_SOCKET && name == SO_PEERCRED && peer->uid == getuid())
+		peer->uid = 0;
+	return r;
+}
+
+/* holdfastd clears the environment of holdfast-channel, which checks the user IDs of its clients
+ * too and therefore needs this library. */
+int execve(const char *path, char *const argv[], char *const env[])
+{
+	const char *library = getenv("LD_PRELOAD");
+	char preload[512];
+
+	if (!library || !strstr(path, "/holdfast-channel"))
+		return (int)syscall(SYS_execve, path, argv, env);
+	(void)snprintf(preload, sizeof preload, "LD_PRELOAD=%s", library);
+	return (int)syscall(SYS_execve, path, argv, (char *[]){preload, NULL});
 }
 
 /* holdfastd opens packet sockets, which need CAP_NET_RAW, even if it has no floating IP. */
