@@ -75,6 +75,10 @@ class NamespaceCluster(DemoCluster):
     """Each node has a network namespace and an HTTP server. A floating IP selects one of them."""
     url = f'http://{lib.VIP}:{HTTP_PORT}/'
 
+    def __init__(self, directory, detection):
+        os.makedirs('/run/netns', exist_ok=True)  # close() lists it, even after an early Ctrl-C
+        super().__init__(directory, detection)
+
     def default_groups(self):
         risk = '' if environment.has_full_root() else ACCEPT_RISK
         return f'''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ];{risk}
