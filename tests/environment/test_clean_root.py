@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What a command finds in tests/run-in-clean-root, and that nothing of it remains."""
 import os
-import pathlib
 import subprocess
 
 import pytest
@@ -27,17 +26,28 @@ umask
 exit 7
 '''
 
+# Runs its arguments and prints the mounts that they left behind. The mounts are shared, as
+# under systemd, but only within a namespace that concurrent tests cannot change.
+COMPARE_MOUNTS = '''
+mount --make-rshared / || exit
+before=$(</proc/self/mounts)
+"$@"
+status=$?
+grep -vxF "$before" /proc/self/mounts
+exit $status
+'''
+
 
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.skipif('CLEAN_ROOT' in os.environ, reason='clean roots cannot be nested')
 def test_clean_root(tmp_path_factory):
     directory = tmp_path_factory.mktemp('clean-root')
-    result = subprocess.run(['tests/run-in-clean-root', 'bash', '-c', SCRIPT], cwd=TOP, text=True,
+    result = subprocess.run(['unshare', '--mount', 'bash', '-c', COMPARE_MOUNTS, 'bash',
+                             'tests/run-in-clean-root', 'bash', '-c', SCRIPT], cwd=TOP, text=True,
                             env={**os.environ, 'TMPDIR': str(directory)}, stdout=subprocess.PIPE,
                             check=False)
     assert result.stdout.splitlines() == ['awk: b', 'unknown: 100', 'installed', 'closed to others',
                                           'no deadlock', 'cannot be had', 'could not be had', '0027']
     assert result.returncode == 7
     assert not os.listdir(directory)
-    assert str(directory) not in pathlib.Path('/proc/self/mounts').read_text(encoding='utf-8')
