@@ -20,6 +20,7 @@
 #define WIRE_ORIGIN_BYTES 19 /* start of each body: from, incarnation, sequence, part */
 #define WIRE_MAC_BYTES	  16
 
+/* NOLINTNEXTLINE(misc-redundant-expression): the two definitions must be equivalent */
 _Static_assert(HB_BODY_MAX == HB_DATAGRAM_MAX - WIRE_HEADER_BYTES - WIRE_MAC_BYTES,
 	       "include/hb.h knows the sizes of header and HMAC");
 

@@ -84,6 +84,7 @@ void resources_ask(struct resources *resources, const struct core_action *action
 
 		if (resource->group != action->ask.group || !resource->fip)
 			continue;
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the initial count keeps q alive */
 		q->left++;
 		r = net_fip_ask(host->net, number, resource->fip, &question, now);
 		if (r < 0)
@@ -91,6 +92,7 @@ void resources_ask(struct resources *resources, const struct core_action *action
 		else
 			all->of[number] = q;
 	}
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): only this drops the initial count */
 	take(resources, q, ASKED_NOBODY, "");
 }
 

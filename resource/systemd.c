@@ -504,6 +504,7 @@ struct systemd *systemd_free(struct systemd *systemd)
 	if (!systemd)
 		return NULL;
 	while (systemd->operations)
+		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): operation_free() unlinks it */
 		operation_free(systemd->operations);
 	systemd_unwatch_all(systemd);
 	disconnect(systemd);

@@ -377,6 +377,7 @@ static bool advance(struct world *w, ha_time until)
 	uint8_t node = next_tick(w, &at);
 	struct entry *e = TAILQ_FIRST(&w->entries);
 
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): TAILQ_REMOVE() updates the head */
 	if (e && e->at <= at.us) {
 		if (e->at > until.us)
 			return false;
