@@ -1,12 +1,37 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Hooks for all tests: skips by privilege, and the closing lines of a run."""
+"""Hooks for all tests: collection, skips by privilege, scheduling and the summary of a run."""
+import collections
 import os
+import shutil
+import signal
+import tempfile
+import threading
 
 import pytest
 
-from harness import cmocka, environment
+from harness import SESSION_VARIABLE, cmocka, environment, scheduler
 
 os.umask(0o022)  # some tests run programs as other users, which must be able to read their files
+
+
+def is_worker(config):
+    return hasattr(config, 'workerinput')
+
+
+def pytest_addoption(parser):
+    parser.addoption('--update-durations', action='store_true',
+                     help='write the durations of this run to tests/harness/durations.txt')
+
+
+def pytest_configure(config):
+    config.pluginmanager.import_plugin('harness.clusters')
+    if threading.current_thread() is threading.main_thread():
+        # Fixtures are torn down after KeyboardInterrupt, so that no cluster is left running.
+        signal.signal(signal.SIGTERM, signal.default_int_handler)
+    if not is_worker(config):
+        directory = os.environ[SESSION_VARIABLE] = tempfile.mkdtemp(prefix='holdfast-session-')
+        config.add_cleanup(lambda: shutil.rmtree(directory))
+        environment.level()  # the workers inherit the result of this probe
 
 
 def pytest_collect_file(file_path, parent):
@@ -24,9 +49,39 @@ def pytest_collection_modifyitems(items):
                 break
 
 
+@pytest.hookimpl(tryfirst=True)
+def pytest_collection_finish(session):
+    if getattr(session.config, 'workerinput', {}).get('workerid') == 'gw0':
+        scheduler.write_plan(session.items)
+
+
+def pytest_xdist_make_scheduler(config, log):
+    return scheduler.QueueScheduling(config, log) if config.getvalue('dist') == 'load' else None
+
+
+def pytest_terminal_summary(terminalreporter, config):
+    stats = terminalreporter.stats
+    reasons = collections.Counter(report.longrepr[2].removeprefix('Skipped: ')
+                                  for report in stats.get('skipped', []))
+    for reason, count in reasons.most_common():
+        terminalreporter.write_line(f'{count} skipped: {reason}')
+    reports = [report for group in stats.values() for report in group
+               if hasattr(report, 'duration')]
+    for report in reports:
+        for name, value in report.user_properties if report.when == 'teardown' else ():
+            if name == 'repeated':
+                terminalreporter.write_line(f'repeated {report.nodeid}: the machine {value}')
+    if config.option.update_durations:
+        durations = collections.Counter()
+        for report in reports:
+            durations[report.nodeid] += report.duration
+        scheduler.write_durations(durations)
+
+
 def pytest_unconfigure(config):
     reporter = config.pluginmanager.get_plugin('terminalreporter')
-    if reporter and not hasattr(config, 'workerinput') and not config.option.collectonly:
+    if reporter and not is_worker(config) and not config.option.collectonly:
         def count(*outcomes):
             return sum(len(reporter.stats.get(outcome, [])) for outcome in outcomes)
-        reporter.write_line(f'{count("passed")} passed, {count("failed", "error")} failed')
+        reporter.write_line(f'{count("passed")} passed, {count("failed", "error")} failed, '
+                            f'{count("skipped")} skipped')

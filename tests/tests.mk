@@ -9,8 +9,12 @@ $(patsubst %,$(B)/obj/tests/unit/%.o,core_world test_store_anomaly test_kernel_l
 # Debug information more than doubles the time of a link. DEBUG=1 keeps it, as sanitizers do.
 $(B)/test/%: private LDFLAGS += $(if $(SAN)$(DEBUG),,-Wl$(comma)--strip-debug)
 
+# Most tests wait for timeouts, so there are more workers than processors.
+JOBS ?= $(shell n=$$((2 + 4 * $$(nproc))); echo $$((n < 20 ? n : 20)))
 # $(call pytest,ARGUMENTS): runs the tests that ARGUMENTS select. PYTEST_ARGS adds options.
-pytest = $(Q)BUILD=$(B) CC=$(CC) tests/run-in-namespace /usr/bin/python3 -m pytest -q $(1) $(PYTEST_ARGS)
+pytest = $(Q)$(2) BUILD=$(B) CC=$(CC) tests/run-in-namespace /usr/bin/python3 -m pytest -q $(1) $(PYTEST_ARGS)
+# $(call pytest_with,VARIABLES,TEST): runs one long test without a time limit and shows its output.
+pytest_with = $(call pytest,-s --timeout=0 $(2),$(1))
 
 # Unit tests: tests/unit/test_X.c is one cmocka program; it may link any module.
 $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/unit/*.c tests/bench/*.c)): | cmocka
@@ -34,7 +38,7 @@ $(B)/test/test_manager: | $(B)/bin/holdfast-manager
 $(B)/test/test_monitor: | $(B)/bin/holdfast-work
 check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(needs) check
-	$(call pytest,-n $(or $(JOBS),6) --dist loadfile -m "not root and not netns" tests/unit tests/stories tests/golden)
+	$(call pytest,-n $(JOBS) -m "not root and not netns" tests/unit tests/stories tests/golden)
 
 check-sim: $(B)/bin/holdfast-sim ## cluster simulation and its mutants
 	$(needs) check
@@ -60,7 +64,7 @@ fuzz: ## fuzz with libFuzzer: make fuzz [T=wire] [SECONDS=60]
 
 check-net: $(PROGRAMS) $(UNIT_TESTS) ## the cmocka tests that need the kernel: namespaces, eBPF, loop devices, cgroups, other users (root)
 	$(needs) check
-	$(call pytest,-n $(or $(JOBS),6) --dist loadfile -m "root or netns" tests/unit tests/stories)
+	$(call pytest,-n $(JOBS) -m "root or netns" tests/unit tests/stories)
 
 # Fence agents against ipmi_sim, a Modbus server and fence-agents, on loopback.
 $(B)/test/fence_pdu: $(B)/obj/tests/fence/fence_pdu.o
@@ -76,11 +80,11 @@ bench-fence: $(FENCE_TESTS) ## time to confirmed off beside fence_ipmilan and ip
 	$(Q)BUILD=$(B) tests/bench/fence
 bench-fence-race: $(PROGRAMS) $(B)/test/fence_pdu ## two nodes, their interconnect cut: make bench-fence-race [REPS=100]
 	$(needs) check
-	$(Q)BUILD=$(B) REPS=$(or $(REPS),100) python3 tests/e2e/fencing.py
+	$(call pytest_with,REPS=$(or $(REPS),100),tests/e2e/test_fencing.py::test_fence_race)
 
 check-rest: $(PROGRAMS) ## the REST gateway on three servers: the guide's examples, wrong and hostile clients (root)
 	$(needs) check
-	$(Q)BUILD=$(B) tests/rest/run
+	$(call pytest,-n $(JOBS) tests/rest)
 soak-rest: $(PROGRAMS) ## endurance of the REST gateway: make soak-rest [REQUESTS=100000]
 	$(needs) check
 	$(Q)BUILD=$(B) REQUESTS=$(REQUESTS) tests/rest/soak
@@ -96,24 +100,24 @@ check-volume: $(PROGRAMS) ## replicated volumes on two nodes, against a stand-in
 
 check-e2e: $(PROGRAMS) $(B)/test/fence_pdu ## real agents in network namespaces (root)
 	$(needs) check
-	$(Q)BUILD=$(B) tests/e2e/run
-troubled: ## all of check-e2e while managers are killed, frozen and starved by chance, 19 min: make troubled [SEED=1]
+	$(call pytest,-n $(JOBS) tests/e2e)
+stress-manager: ## check-e2e while managers are killed, frozen and starved at random: make stress-manager [SEED=1]
 	$(Q)TROUBLE=$(or $(SEED),1) $(MAKE) --no-print-directory check-e2e
-cuts: $(PROGRAMS) ## every set of directed cuts between three real agents, 6 min: make cuts [JOBS=5] [CASES="--firewall lease:n2:12"]
+stress-partitions: $(PROGRAMS) $(B)/test/fence_pdu ## every one-way partition of three nodes, 6 min: make stress-partitions [CASES="lease:n2:12"] [FIREWALL=1]
 	$(needs) check
-	$(Q)BUILD=$(B) JOBS=$(JOBS) tests/e2e/cuts $(CASES)
-two: $(PROGRAMS) ## faults of two nodes with an arbiter, under load: make two [RUNS=200] [JOBS=3] [CASES="frozen:n1 cut:n2"]
+	$(call pytest,-n 3 -m stress tests/e2e/test_cuts.py)
+stress-two-node: $(PROGRAMS) ## random faults of two nodes with an arbiter, under load: make stress-two-node [RUNS=200] [CASES="frozen:n1 cut:n2"]
 	$(needs) check
-	$(Q)BUILD=$(B) RUNS=$(RUNS) JOBS=$(JOBS) tests/e2e/two $(CASES)
-told: $(PROGRAMS) ## explain and the list of failovers beside a client, in faults by chance: make told [FAULTS=300] [SEED=1]
+	$(call pytest,-n 3 -rP -m stress tests/e2e/test_arbiter.py)
+stress-explain: $(PROGRAMS) ## compares explain with a client's measurement in random faults: make stress-explain [FAULTS=300] [SEED=1]
 	$(needs) check
-	$(Q)BUILD=$(B) FAULTS=$(or $(FAULTS),300) SEED=$(SEED) tests/e2e/run told-as-seen
-foretold: $(PROGRAMS) ## simulate beside the order given a moment later, from states by chance: make foretold [ORDERS=300] [SEED=1]
+	$(call pytest_with,FAULTS=$(or $(FAULTS),300),tests/e2e/test_explain.py::test_timeline_matches_client)
+stress-simulate: $(PROGRAMS) ## compares simulate with the effect of random commands: make stress-simulate [ORDERS=300] [SEED=1]
 	$(needs) check
-	$(Q)BUILD=$(B) ORDERS=$(or $(ORDERS),300) SEED=$(SEED) tests/e2e/run orders-foretold
-soak-postgres: $(PROGRAMS) ## a PostgreSQL pair in faults by chance, with clients that count rows: make soak-postgres [FAULTS=200] [SEED=1]
+	$(call pytest_with,ORDERS=$(or $(ORDERS),300),tests/e2e/test_simulate.py)
+soak-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair in random faults, with clients that count rows: make soak-postgres [FAULTS=200] [SEED=1]
 	$(needs) check databases
-	$(Q)BUILD=$(B) FAULTS=$(or $(FAULTS),200) SEED=$(SEED) tests/e2e/run --one postgres-faults
+	$(call pytest_with,FAULTS=$(or $(FAULTS),200),tests/e2e/test_postgres.py::test_postgres_faults)
 bench-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair beside Patroni: a lost primary, a planned switch: make bench-postgres [REPS=5]
 	$(needs) check databases patroni tools
 	$(Q)BUILD=$(B) REPS=$(or $(REPS),5) tests/bench/postgres
@@ -130,22 +134,22 @@ $(B)/test/bench_probe $(B)/test/bench_beats: $(B)/test/bench_%: $(B)/obj/tests/b
 bench: $(PROGRAMS) $(B)/test/bench_probe $(B)/test/bench_beats $(B)/test/bench_least ## Holdfast beside keepalived and Node.js, 15 min; PUBLISH=1 also writes docs/benchmarks.md (root)
 	$(needs) check bench
 	$(Q)BUILD=$(B) tests/bench/run
-bench-cut: $(PROGRAMS) $(B)/test/bench_probe ## the shortest outage, beside keepalived and bfdd: make bench-cut [REPS=200]
+bench-outage: $(PROGRAMS) $(B)/test/bench_probe ## the shortest outage, beside keepalived and bfdd: make bench-outage [REPS=200]
 	$(needs) check bench
 	$(Q)BUILD=$(B) tests/bench/cut
 bench-overload: $(PROGRAMS) ## an overload with and without the kernel path: make bench-overload [REPS=1]
 	$(needs) check
 	$(Q)BUILD=$(B) REPS=$(or $(REPS),1) tests/bench/overload
-bench-needless: $(PROGRAMS) ## an hour in which nothing should fail over: make bench-needless [MINUTES=60] [PAIR=yes] [BURST=150] [LOOPS=64]
+bench-false-failover: $(PROGRAMS) ## an hour in which nothing should fail over: make bench-false-failover [MINUTES=60] [PAIR=yes] [BURST=150] [LOOPS=64]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/needless $(MINUTES)
 
 $(B)/test/bench_%: $(B)/obj/tests/bench/%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
 	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS))
-bench-many: $(PROGRAMS) ## 8, 16 and 32 nodes that start together: time, processor, packets, config apply (root): make bench-many [NODES=32]
+bench-scale: $(PROGRAMS) ## 8, 16 and 32 nodes that start together: time, processor, packets, config apply (root): make bench-scale [NODES=32]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/many $(NODES)
-bench-builds: $(PROGRAMS) ## this build beside another one: outage, processor, memory, status from 8 clients on 32 nodes (root): make bench-builds OTHER=../former/build/bin
+bench-compare: $(PROGRAMS) ## this build beside another one: outage, processor, memory, status from 8 clients on 32 nodes (root): make bench-compare OTHER=../former/build/bin
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/builds $(OTHER)
 bench-quorum: $(PROGRAMS) ## a quorum disk: heartbeats while it hangs, reads, writes and processor time with 2 and 32 nodes (root)
@@ -205,11 +209,21 @@ coverage: ## line coverage of unit tests and a short simulation, by folder
 	$(Q)build/flavour-cov/bin/holdfast-sim --runs 100
 	$(Q)tests/lint/coverage build/flavour-cov
 
-check: ##! every test, in about 30 minutes; one part: make check-unit, ...
-	$(needs) || [ $$? = 75 ] # what is optional is named at the end
+# $(call check_suite,EXCLUDED): builds the tests and runs all but those with the EXCLUDED markers.
+define check_suite
+	$(needs) || [ $$? = 75 ] # tests that lack an optional part are reported as skipped
 	+$(Q)tests/build build-tests
-	$(Q)BUILD=$(B) tests/check
+	$(call pytest,-n $(JOBS) --junitxml=$(B)/junit-$@.xml -m "not (vm or stress$(if $(1), or $(1)))")
+endef
+check: ##! every kind of test, in about 6 minutes; one part: make check-unit, ...
+	$(call check_suite,slow)
+check-all: ##! all tests that need no virtual machine, in about 16 minutes
+	$(needs) lint || [ $$? = 77 ] # the tests of the lint tools are skipped without them
+	$(call check_suite)
+check-slow: ## the tests that check-all adds to check
+	$(needs) lint || [ $$? = 77 ]
+	$(call check_suite,whole_run or not slow)
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
-.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e troubled cuts two told foretold soak demo bench bench-cut bench-database bench-disk bench-volume bench-overload bench-needless bench-filter bench-many bench-quorum bench-watch
+.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch
 .SECONDARY:

@@ -76,7 +76,6 @@ class NamespaceCluster(DemoCluster):
     url = f'http://{lib.VIP}:{HTTP_PORT}/'
 
     def __init__(self, directory, detection):
-        os.makedirs('/run/netns', exist_ok=True)  # close() lists it, even after an early Ctrl-C
         super().__init__(directory, detection)
 
     def default_groups(self):

@@ -6,22 +6,25 @@ import subprocess
 import tempfile
 import time
 
-secrets = {}  # of this scenario: what it is
+secrets = {}  # of the current test: the secret and its description
+
+
+def record_path():
+    """Returns the log of the current pytest session. Scripts that use lib.py have none."""
+    return os.path.join(os.environ['HOLDFAST_TEST_SESSION'], 'execs')
 
 
 @contextlib.contextmanager
 def recorded(program, source):
-    """Scenarios find the record by E2E_EXECS. `program` and `source`: of execs.c and execs.bpf.c."""
-    with tempfile.NamedTemporaryFile(prefix='hf-execs-') as told, tempfile.NamedTemporaryFile(suffix='.o') as code:
+    """Logs to record_path(). `program` is built from execs.c, and `source` is execs.bpf.c."""
+    with open(record_path(), 'wb') as told, tempfile.NamedTemporaryFile(suffix='.o') as code:
         subprocess.run(['clang', '-target', 'bpf', '-mcpu=v3', '-O2', '-g', f'-idirafter/usr/include/{os.uname().machine}-linux-gnu',
                         '-c', '-o', code.name, source], check=True)
         traced = 'mount -t tracefs none /sys/kernel/tracing; exec "$@"'  # for itself, where no systemd has done it
         with subprocess.Popen(['unshare', '-m', 'sh', '-c', traced, 'sh', program, code.name], stdout=told, stderr=subprocess.DEVNULL) as recorder:
             while not os.path.getsize(told.name) and recorder.poll() is None:
                 time.sleep(0.01)
-            if recorder.poll() is None:
-                os.environ['E2E_EXECS'] = told.name
-            else:
+            if recorder.poll() is not None:
                 print('e2e: this kernel does not tell which programs are started: secrets among their arguments are not looked for')
             try:
                 yield
@@ -30,13 +33,14 @@ def recorded(program, source):
 
 
 def size():
-    return os.path.getsize(os.environ['E2E_EXECS']) if 'E2E_EXECS' in os.environ else 0
+    return os.path.getsize(record_path()) if os.path.exists(record_path()) else 0
 
 
 def find_secret(since):
     """What a program was told since the record had this size; None: nothing."""
-    if 'E2E_EXECS' not in os.environ:
+    if not secrets or not os.path.exists(record_path()):
         return None
-    with open(os.environ['E2E_EXECS'], 'rb') as f:
+    with open(record_path(), 'rb') as f:
         f.seek(since)
-        return next((what for line in f for secret, what in secrets.items() if secret in line), None)
+        arguments = f.read()
+    return next((what for secret, what in secrets.items() if secret in arguments), None)

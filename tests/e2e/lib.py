@@ -5,7 +5,11 @@ Everything lives in a folder of its own under /tmp and in namespaces named after
 the processes that were started here, by pid, and removes both.
 """
 import atexit
+import bisect
 import contextlib
+import functools
+import glob
+import itertools
 import json
 import os
 import random
@@ -16,6 +20,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 
 import execs
@@ -29,6 +34,7 @@ PORT = 7777
 VIP = '10.90.0.200'
 VIP6 = 'fd90::200'
 LOCKED = 113    # where the file `memory` says so: struct head of agent/resume.c
+SETTLE = 0.5  # seconds of undisturbed service to look at, where "nothing happens" is the point
 PATIENCE = 60  # seconds; a generous limit for every wait
 LAG = float(os.environ.get('E2E_LAG', '0'))  # seconds by which wait() may look too late: finds tests that wait for a mere moment
 
@@ -55,6 +61,8 @@ esac
 STATES = {'Unknown', 'Normal', 'Caution', 'Error', 'Unused', 'Suspend', 'Online', 'Offline', 'Online Pending',
           'Offline Pending', 'Online Failure', 'Offline Failure'}  # all that a client knows
 seen_states = set()
+cluster_numbers = itertools.count(1)
+open_clusters = []  # the test fixtures close these if a test fails before it has taken ownership
 
 
 class Failure(AssertionError):
@@ -62,11 +70,12 @@ class Failure(AssertionError):
 
 
 class Skipped(Failure):
-    """Something optional is not there."""
+    """An optional program or kernel feature is missing. conftest.py reports the test as skipped."""
 
 
+@functools.lru_cache(None)
 def needs(part):
-    """Of packaging/install-deps."""
+    """Installs a part of packaging/install-deps, or raises Skipped."""
     said = subprocess.run([f'{TOP}/packaging/install-deps', part], capture_output=True, text=True, check=False)
     if said.returncode:
         raise Skipped(said.stderr.strip().split('\n')[-1])
@@ -92,6 +101,18 @@ def sh(*args, check=True, **kw):
     if check and r.returncode:
         raise Failure(f"{' '.join(args)}: exit {r.returncode}: {r.stderr.strip() or r.stdout.strip()}")
     return r
+
+
+def read_all_processes(name):
+    """Yields the pid and the first 64 kB of /proc/PID/`name` of each process."""
+    for pid in filter(str.isdigit, os.listdir('/proc')):
+        with contextlib.suppress(OSError), open(f'/proc/{pid}/{name}', 'rb', buffering=0) as f:
+            yield int(pid), f.read(65536)
+
+
+def report(figures):
+    """Prints a test's measurements. `pytest -rP` shows them."""
+    print(figures)
 
 
 def build_helper(name, *libraries):
@@ -147,29 +168,42 @@ class Varlink:
 
 
 class Watch:
-    """Replies seen by the client, as (microseconds, who); who is '=NAME' for direct questions."""
+    """Reads the log of `probe watch` (probe.c). Times are microseconds of CLOCK_MONOTONIC."""
 
     def __init__(self, path):
         self.path = path
+        self.offset = 0
+        self.lock = threading.Lock()
+        self.records = {kind: [] for kind in ('reply', '#', '!', '~')}
 
     @staticmethod
     def now():
         return time.monotonic_ns() // 1000
 
+    def read(self, kind, since=0, until=None):
+        """Returns the records of one kind as (time, text). Each line is parsed only once."""
+        with self.lock, open(self.path, 'rb') as f:
+            f.seek(self.offset)
+            data = f.read()
+            data = data[:data.rfind(b'\n') + 1]
+            self.offset += len(data)
+            for line in data.decode('ascii').splitlines():
+                t, _, text = line.partition(' ')
+                if text[0] in '#!~':
+                    self.records[text[0]].append((int(t), text[1:]))
+                else:
+                    self.records['reply'].append((int(t), text))
+            records = self.records[kind]
+            end = None if until is None else bisect.bisect_left(records, (until + 1,))
+            return records[bisect.bisect_left(records, (since,)):end]
+
     def replies(self, since=0, until=None):
-        out = []
-        with open(self.path, encoding='ascii') as f:
-            for line in f:
-                t, _, who = line.strip().partition(' ')
-                if who and who[0] not in '#!~' and int(t) >= since and (until is None or int(t) <= until):
-                    out.append((int(t), who))
-        return out
+        """Returns (time, node) for each reply; '=NODE' is a reply to a request sent to its MAC."""
+        return self.read('reply', since, until)
 
     def questions(self, since):
-        """How many the ordinary client had asked, as (microseconds, number), now and then."""
-        with open(self.path, encoding='ascii') as f:
-            asked = [(int(t), int(n[1:])) for t, _, n in (line.strip().partition(' ') for line in f) if n[:1] == '#']
-        return [(t, n) for t, n in asked if t >= since]
+        """Returns samples of the number of requests that the client has sent, as (time, number)."""
+        return [(t, int(n)) for t, n in self.read('#', since)]
 
     def lost(self, since, until):
         """Of the ordinary client's questions, how many had no reply; and how many there were. Those that are under
@@ -181,21 +215,18 @@ class Watch:
         return n1 - n0 - len([t for t, who in self.replies(t0, t1) if who[0] != '=']), n1 - n0
 
     def stood_still(self):
-        """When the client could ask nobody, as (end, microseconds)."""
-        with open(self.path, encoding='ascii') as f:
-            return [(int(t), int(n[1:])) for t, _, n in (line.strip().partition(' ') for line in f) if n[:1] == '!']
+        """Returns the periods in which the client could not run, as (end, microseconds)."""
+        return [(t, int(n)) for t, n in self.read('!')]
 
     def late(self, since):
-        """Answers that were long under way."""
-        with open(self.path, encoding='ascii') as f:
-            late = [(int(t), what[1:]) for t, _, what in (line.strip().partition(' ') for line in f) if what[:1] == '~']
-        return [(t, what) for t, what in late if t > since]
+        """Returns the delayed replies, as (time, 'REQUEST_US,REPLY_US')."""
+        return self.read('~', since + 1)
 
     def outage_ms(self, since, until):
         """The longest time without a reply to the ordinary client, while it asked."""
         times = [t for t, who in self.replies(since, until) if who[0] != '=']
         edges = [since] + times + [until]
-        still = self.stood_still()
+        still = [(t, us) for t, us in self.stood_still() if since < t <= until]
         return max(b - a - sum(us for t, us in still if a < t <= b) for a, b in zip(edges, edges[1:])) / 1000
 
     def outage_span(self, since, until):
@@ -236,11 +267,11 @@ class Cluster:
     STEM = 'n'  # nodes are n1, n2, ...
     NET = 90    # link k is the network 10.(NET + k).0.0/24
 
-    def __init__(self, nodes=3, links=1, witnesses=(), detection='300ms', groups=None, extra='', tag='', more='', agent=''):
+    def __init__(self, nodes=3, links=1, witnesses=(), detection='300ms', groups=None, extra='', more='', agent=''):
         self.names = [f'{self.STEM}{i + 1}' for i in range(nodes)]
         self.witnesses = set(witnesses)
         self.links = links
-        self.prefix = f'hf{os.getpid()}{tag}-'
+        self.prefix = f'hf{os.getpid()}-{next(cluster_numbers)}-'
         self.dir = tempfile.mkdtemp(prefix='hf-', dir='/tmp')
         self.detection = detection
         self.extra = extra
@@ -255,11 +286,11 @@ class Cluster:
         self.frozen = False  # an agent, by the test
         self.env = dict(os.environ)
         self.macs = {}
-        self.watch = None
+        self.client = self.watch = None  # the process of `probe watch`, and its log
         self.others = ['c', 'sw']  # namespaces that are no nodes
         self.heartbeat = list(range(links))  # links that the agents are told of
         self.probe = build_helper('probe')
-        atexit.register(self.close)  # what fails before `with` has it is cleared away as well
+        open_clusters.append(self)
 
     # ---- set-up ----
     def ns(self, name):
@@ -287,34 +318,45 @@ class Cluster:
     def address(self, node, link):
         return f'10.{self.NET + link}.0.{self.number(node)}'
 
+    def ip(self, name, *commands):
+        """Runs several commands of ip(8) in one namespace with a single process."""
+        return sh('ip', '-n', self.ns(name), '-batch', '-', input='\n'.join(commands) + '\n')
+
     def make_net(self):
         sh('ip', 'netns', 'add', self.ns('sw'))
-        for k in range(self.links):
-            sh('ip', '-n', self.ns('sw'), 'link', 'add', f'br{k}', 'type', 'bridge', 'stp_state', '0', 'mcast_snooping', '0')
-            sh('ip', '-n', self.ns('sw'), 'link', 'set', f'br{k}', 'up')
+        self.ip('sw', *(f'link add br{k} up type bridge stp_state 0 mcast_snooping 0'
+                        for k in range(self.links)))
         for name in self.names + ['c']:
             self.make_host(name)
 
     def make_host(self, name):
+        """A node keeps its MAC address across boots, so that the client can still address it."""
         sh('ip', 'netns', 'add', self.ns(name))
         self.run_in(name, 'sysctl', '-qw', 'net.ipv6.conf.all.accept_dad=0', 'net.ipv6.conf.default.accept_dad=0')
-        sh('ip', '-n', self.ns(name), 'link', 'set', 'lo', 'up')
-        for k in range(self.links):
-            self.make_link(name, k)
+        mac = self.macs.get(name) or ':'.join(f'{byte:02x}' for byte in b'\2' + os.urandom(5))
         if name != 'c':
-            link = json.loads(sh('ip', '-j', '-n', self.ns(name), 'link', 'show', 'eth0').stdout)
-            self.macs[name] = link[0]['address']
+            self.macs[name] = mac
+        links = range(self.links)
+        self.ip('sw', *(self.cable_command(name, k) + ('' if k else f' address {mac}')
+                        for k in links))
+        self.ip(name, 'link set lo up', *(f'link set eth{k} up' for k in links),
+                *(command for k in links for command in self.address_commands(name, k)))
+
+    def cable_command(self, name, k):
+        return (f'link add p{name}-{k} master br{k} up type veth '
+                f'peer name eth{k} netns {self.ns(name)}')
+
+    def address_commands(self, name, k):
+        return (f'addr add {self.address(name, k)}/24 dev eth{k}',
+                f'addr add fd{self.NET + k:02}::{self.number(name)}/64 dev eth{k} nodad')
 
     def make_link(self, name, k, address=True):
-        """An interface and its port at the switch."""
-        port, dev = f'p{name}-{k}', f'eth{k}'
-        if sh('ip', '-n', self.ns(name), 'link', 'show', dev, check=False).returncode:
-            sh('ip', '-n', self.ns('sw'), 'link', 'add', port, 'type', 'veth', 'peer', 'name', dev, 'netns', self.ns(name))
-            sh('ip', '-n', self.ns('sw'), 'link', 'set', port, 'master', f'br{k}', 'up')
-            sh('ip', '-n', self.ns(name), 'link', 'set', dev, 'up')
+        """Creates an interface and its switch port, unless they exist."""
+        if sh('ip', '-n', self.ns(name), 'link', 'show', f'eth{k}', check=False).returncode:
+            self.ip('sw', self.cable_command(name, k))
+            self.ip(name, f'link set eth{k} up')
         if address:
-            sh('ip', '-n', self.ns(name), 'addr', 'add', f'{self.address(name, k)}/24', 'dev', dev)
-            sh('ip', '-n', self.ns(name), '-6', 'addr', 'add', f'fd{self.NET + k:02}::{self.number(name)}/64', 'dev', dev, 'nodad')
+            self.ip(name, *self.address_commands(name, k))
 
     def default_groups(self):
         hosts = ', '.join(f'"{n}"' for n in self.names if n not in self.witnesses)
@@ -407,24 +449,29 @@ groups = {self.groups or self.default_groups()};
                 os.chmod(f'{self.dir}/{name}', 0o755)
         return f'{self.dir}/{programs[0]}'
 
-    def start_watch(self):
-        path = f'{self.dir}/watch'
+    def start_watch(self, arp='router'):
+        """Starts the client. `arp` is 'router' or 'host': see PROBE_ARP in probe.c."""
+        if self.client:  # a new client replaces it, and needs its ports
+            self.client.terminate()
+            self.client.wait()
+        path = f'{self.dir}/watch-{len(self.processes)}'
         args = [self.probe, 'watch', 'eth0', '10.90.0.254', VIP, str(PORT)]
         args += [f'{n}={self.macs[n]}' for n in self.names if n not in self.witnesses]
         out = open(path, 'wb')
-        p = subprocess.Popen(['ip', 'netns', 'exec', self.ns('c'), *args], stdout=out, start_new_session=True)
+        p = subprocess.Popen(['ip', 'netns', 'exec', self.ns('c'), *args], stdout=out, start_new_session=True,
+                             env={**os.environ, 'PROBE_ARP': arp})
         out.close()
         self.processes.append(p)
-        self.watch = Watch(path)
+        self.client, self.watch = p, Watch(path)
         return self.watch
 
     # ---- faults ----
     def tree(self, node):
         """The agent and all its descendants."""
         children = {}
-        for pid in filter(str.isdigit, os.listdir('/proc')):
-            with contextlib.suppress(OSError, IndexError), open(f'/proc/{pid}/stat', encoding='latin-1') as f:
-                children.setdefault(int(f.read().rpartition(')')[2].split()[1]), []).append(int(pid))
+        for pid, stat in read_all_processes('stat'):
+            with contextlib.suppress(IndexError):
+                children.setdefault(int(stat.rpartition(b')')[2].split(None, 2)[1]), []).append(pid)
         todo, out = [self.agents[node].pid], []
         while todo:
             pid = todo.pop()
@@ -621,14 +668,15 @@ groups = {self.groups or self.default_groups()};
         return [n for n in self.names if self.has_address(n)]
 
     def wait(self, what, condition, limit=PATIENCE):
-        end = time.monotonic() + limit
-        while time.monotonic() < end:
+        start = time.monotonic()
+        while time.monotonic() < start + limit:
             if LAG:
                 time.sleep(random.choice((0, 0, LAG * random.random())))
             value = condition()
             if value:
                 return value
-            time.sleep(0.02)
+            # Long waits poll less often, to leave the processors to other tests.
+            time.sleep(min(0.1, max(0.02, (time.monotonic() - start) / 50)))
         raise Failure(f'waited {limit} s for: {what}')
 
     def wait_agreed(self):
@@ -670,11 +718,11 @@ groups = {self.groups or self.default_groups()};
                 with open(path, encoding='utf-8', errors='replace') as f:
                     lines = f.readlines()[-25:]
                 print(f'--- {n}.log\n' + ''.join(lines), file=sys.stderr)
-        print(f'agents had no processor for {self.starved()} ms', file=sys.stderr)  # tests/e2e/run reads this
+        print(f'agents had no processor for {self.starved()} ms', file=sys.stderr)  # harness/stalls.py reads this
 
     def starved(self):
         """The longest time for which an agent could not run, in ms, though no test has stopped it. Where memory is taken back from a virtual
-        machine that comes to a second, and the witness of tests/e2e/run, which is small and in use, does not notice."""
+        machine that comes to a second, and the stall detector of harness/stalls.py, which is small and in use, does not notice."""
         longest = 0
         for n in [] if self.frozen else self.names:
             with contextlib.suppress(FileNotFoundError), open(f'{self.dir}/{n}.log', encoding='utf-8', errors='replace') as f:
@@ -692,29 +740,35 @@ groups = {self.groups or self.default_groups()};
             if p.poll() is None:
                 p.kill()
             p.wait()
-        for name in self.names + self.others:
-            for pid in sh('ip', 'netns', 'pids', self.ns(name), check=False).stdout.split():
-                with contextlib.suppress(ProcessLookupError):
-                    os.kill(int(pid), signal.SIGKILL)
+        for pid in self.in_each_namespace('pids').split():
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(int(pid), signal.SIGKILL)
+
+    def in_each_namespace(self, command):
+        """Runs `ip netns COMMAND` for each namespace that still exists, and returns the output."""
+        batch = ''.join(f'netns {command} {ns}\n' for ns in map(self.ns, self.names + self.others)
+                        if os.path.exists(f'/run/netns/{ns}'))
+        return sh('ip', '-force', '-batch', '-', input=batch, check=False).stdout
 
     def leftovers(self):
         """What is still there of this cluster."""
-        out = [n for n in os.listdir('/run/netns') if n.startswith(self.prefix)]
+        out = glob.glob(f'/run/netns/{self.prefix}*')
         out += [line for line in sh('losetup', '-a', check=False).stdout.splitlines() if self.dir in line]
         with open('/proc/mounts', encoding='utf-8') as f:
             out += [line for line in f if self.dir in line]
-        for pid in filter(str.isdigit, os.listdir('/proc')):
-            with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
-                if self.dir.encode() in f.read():
-                    out.append(f'process {pid}')
-        return out
+        return out + [f'process {pid}' for pid, words in read_all_processes('cmdline')
+                      if self.dir.encode() in words]
 
     def close(self):
-        atexit.unregister(self.close)
+        if self not in open_clusters:
+            return
+        open_clusters.remove(self)
+        if self.troublemaker:
+            self.troublemaker.end()
         self.end_all()
-        for name in self.names + self.others:
-            sh('ip', 'netns', 'del', self.ns(name), check=False)
-        self.wait(f'nothing to be left: {self.leftovers()}', lambda: not self.leftovers())
+        self.in_each_namespace('del')
+        if left := self.leftovers():
+            self.wait(f'nothing to be left: {left}', lambda: not self.leftovers())
         self.remove_cgroups()
         if os.environ.get('KEEP_LOGS') != '1':
             shutil.rmtree(self.dir, ignore_errors=True)
@@ -725,6 +779,48 @@ groups = {self.groups or self.default_groups()};
     def __exit__(self, kind, value, trace):
         if kind and kind is not KeyboardInterrupt:
             self.tail()
-        if self.troublemaker:
-            self.troublemaker.end()
         self.close()
+
+
+@atexit.register
+def close_clusters():
+    """Removes the clusters that are still open, such as one whose set-up has failed."""
+    with contextlib.ExitStack() as stack:
+        for cluster in open_clusters:
+            stack.callback(Cluster.close, cluster)  # close() of a half-built subclass may fail
+            stack.callback(cluster.close)
+
+
+def check(condition, what):
+    if not condition:
+        raise Failure(what)
+
+
+def never_two(w, since, until):
+    both = w.both_ms(since, until)
+    check(both == 0, f'two nodes answered at once for {both} ms')
+
+
+def failover(c, fault, **kw):
+    """Injects `fault(owner)` and waits until another node alone serves. Returns owner, heir, outage, since."""
+    owner = c.wait_stable()
+    w = c.watch or c.start_watch()
+    c.wait('replies', lambda: w.replies(w.now() - 200000))
+    since = w.now()
+    fault(owner)
+    others = [n for n in c.names if n != owner]
+
+    def heir():
+        h = [n for n in c.holders() if n in others]
+        seen = w.answering(w.now() - 200000, w.now())
+        return h[0] if len(h) == 1 and h[0] in seen else None
+    new = c.wait('another node to answer', heir)
+    return owner, new, w.outage_ms(since, w.now()), since
+
+
+def other(c, node):
+    return next(n for n in c.names if n != node)
+
+
+def state_of(c, at, node):
+    return next(s['state'] for s in c.status(at)['servers'] if s['name'] == node)

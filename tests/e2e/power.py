@@ -92,12 +92,12 @@ class Bmc:
 class Powered(Cluster):
     """A cluster whose link 0 is the clients' network, link 1 the interconnect; takeover = "fence"."""
 
-    def __init__(self, nodes=2, tag='', fencing='', boot_delay=0.5, extra='', **kw):
+    def __init__(self, nodes=2, fencing='', boot_delay=0.5, extra='', **kw):
         self.levels = {}      # node -> levels, each a list of devices; what more_of_node() writes
         self.delays = {}      # node -> fence_delay
         self.fencing = fencing if 'priority_delay' in fencing else fencing + ' priority_delay = "1s";'
         self.devices = {}     # name -> text of the device
-        super().__init__(nodes=nodes, links=2, tag=tag, extra='takeover = "fence"; ' + extra, **kw)
+        super().__init__(nodes=nodes, links=2, extra='takeover = "fence"; ' + extra, **kw)
         self.heartbeat = [1]
         self.others.append('bmc')
         self.boot_delay = boot_delay

@@ -9,8 +9,14 @@
  * `watch` asks VIP once a millisecond as any client would ("client") and, each 5 ms, every named
  * node directly by its MAC address, so that two owners are seen even when the network shows one.
  * PROBE_PERIOD_US in the environment is another period of the client.
+ *
+ * PROBE_ARP selects how the client finds the MAC address of VIP. "router", the default, resolves it
+ * once and then learns only from gratuitous ARP, like a router whose cache entries last for hours.
+ * "host" uses the kernel's neighbour table. That hides a missed announcement, because the ARP
+ * requests that nodes send to answer the direct requests refresh the table.
+ *
  * It prints "MICROSECONDS WHO" for each reply: WHO is the answering name for the client's own
- * questions and "=NAME" for those that went to the MAC of NAME. "MICROSECONDS #N" says now and then
+ * questions and "=NAME" for replies to the requests by MAC. "MICROSECONDS #N" says now and then
  * that the client has asked N times so far, and has read what came back; "MICROSECONDS !N" that for
  * N microseconds it could not ask, since the whole machine stood still; "MICROSECONDS ~N,M" that
  * the answer after it came late: the question took N microseconds, the answer M. Ends on SIGTERM.
@@ -20,11 +26,13 @@
 #include <linux/if_packet.h>
 #include <net/ethernet.h>
 #include <net/if.h>
+#include <netinet/if_ether.h>
 #include <netinet/ip.h>
 #include <netinet/udp.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,9 +48,10 @@
 #define NODE_PERIOD_US	 5000
 #define STOOD_STILL_US	 10000 /* so late is no real-time program that only waits its turn */
 #define PORT_BASE	 41000
+#define CLIENT_PORT	 (PORT_BASE - 1)
+#define ARP_RETRY_US	 20000
 
 struct watched {
-	const char *name;
 	unsigned char mac[6];
 	int receive;
 	uint16_t port;
@@ -150,7 +159,7 @@ struct frame {
 	struct ether_header eth;
 	struct iphdr ip;
 	struct udphdr udp;
-	char data[2];
+	struct stamp stamp;
 } __attribute__((packed));
 
 struct question {
@@ -161,16 +170,24 @@ struct question {
 	uint16_t port;
 };
 
-/* Asks one node by its MAC address, whatever the neighbour table says. */
-static void ask_node(const struct question *q, const struct watched *w)
+/* The router's ARP cache entry for the floating IP. */
+struct arp_entry {
+	int fd; /* receives ARP; -1 if the kernel's neighbour table is used instead */
+	bool resolved;
+	unsigned char mac[6];
+	int64_t next_request_us;
+};
+
+/* Sends a request from UDP port `port` to `mac`, bypassing the neighbour table. */
+static void send_to_mac(const struct question *q, const unsigned char mac[6], uint16_t port)
 {
-	struct frame f = {.data = "?"};
+	struct frame f = {.stamp.asked = now_us()};
 	struct sockaddr_ll to = {
 		.sll_family = AF_PACKET, .sll_ifindex = q->ifindex, .sll_halen = 6};
 
-	memcpy(f.eth.ether_dhost, w->mac, 6);
+	memcpy(f.eth.ether_dhost, mac, 6);
 	memcpy(f.eth.ether_shost, q->mac, 6);
-	memcpy(to.sll_addr, w->mac, 6);
+	memcpy(to.sll_addr, mac, 6);
 	f.eth.ether_type = htons(ETHERTYPE_IP);
 	f.ip = (struct iphdr){.version = 4,
 			      .ihl = 5,
@@ -180,10 +197,74 @@ static void ask_node(const struct question *q, const struct watched *w)
 			      .saddr = q->self.s_addr,
 			      .daddr = q->vip.s_addr};
 	f.ip.check = checksum(&f.ip, sizeof f.ip);
-	f.udp = (struct udphdr){.source = htons(w->port),
+	f.udp = (struct udphdr){.source = htons(port),
 				.dest = htons(q->port),
-				.len = htons(sizeof f.udp + sizeof f.data)};
+				.len = htons(sizeof f.udp + sizeof f.stamp)};
 	(void)sendto(q->packet, &f, sizeof f, 0, (struct sockaddr *)&to, sizeof to);
+}
+
+static void arp_open(struct arp_entry *entry, const struct question *q)
+{
+	const char *mode = getenv("PROBE_ARP");
+	struct sockaddr_ll at = {.sll_family = AF_PACKET,
+				 .sll_protocol = htons(ETH_P_ARP),
+				 .sll_ifindex = q->ifindex};
+
+	*entry = (struct arp_entry){.fd = -1};
+	if (mode && strcmp(mode, "host") == 0)
+		return;
+	entry->fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (entry->fd < 0 || bind(entry->fd, (struct sockaddr *)&at, sizeof at) < 0)
+		die("ARP socket");
+}
+
+static void arp_request(struct arp_entry *entry, const struct question *q)
+{
+	struct ether_arp arp = {
+		.ea_hdr = {htons(ARPHRD_ETHER), htons(ETHERTYPE_IP), 6, 4, htons(ARPOP_REQUEST)}};
+	struct sockaddr_ll to = {.sll_family = AF_PACKET,
+				 .sll_protocol = htons(ETH_P_ARP),
+				 .sll_ifindex = q->ifindex,
+				 .sll_halen = 6,
+				 .sll_addr = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
+
+	if (now_us() < entry->next_request_us)
+		return;
+	entry->next_request_us = now_us() + ARP_RETRY_US;
+	memcpy(arp.arp_sha, q->mac, 6);
+	memcpy(arp.arp_spa, &q->self, 4);
+	memcpy(arp.arp_tpa, &q->vip, 4);
+	(void)sendto(entry->fd, &arp, sizeof arp, 0, (struct sockaddr *)&to, sizeof to);
+}
+
+/* A reply fills an empty entry. Only an announcement (RFC 5227, section 2.3) changes it. */
+static void arp_receive(struct arp_entry *entry, const struct question *q)
+{
+	struct ether_arp arp;
+
+	while (recv(entry->fd, &arp, sizeof arp, 0) == sizeof arp) {
+		bool is_announcement = memcmp(arp.arp_tpa, &q->vip, 4) == 0;
+		bool is_first_reply = !entry->resolved && arp.arp_op == htons(ARPOP_REPLY);
+
+		if (memcmp(arp.arp_spa, &q->vip, 4) == 0 && (is_announcement || is_first_reply)) {
+			memcpy(entry->mac, arp.arp_sha, 6);
+			entry->resolved = true;
+		}
+	}
+}
+
+static void send_as_client(const struct question *q, struct arp_entry *entry, int client)
+{
+	struct sockaddr_in to = {
+		.sin_family = AF_INET, .sin_port = htons(q->port), .sin_addr = q->vip};
+	struct stamp stamp = {.asked = now_us()};
+
+	if (entry->fd < 0)
+		(void)sendto(client, &stamp, sizeof stamp, 0, (struct sockaddr *)&to, sizeof to);
+	else if (entry->resolved)
+		send_to_mac(q, entry->mac, CLIENT_PORT);
+	else
+		arp_request(entry, q);
 }
 
 static void say_late(const struct stamp *stamp)
@@ -194,7 +275,8 @@ static void say_late(const struct stamp *stamp)
 	       (long long)(t - stamp->answered));
 }
 
-static void read_replies(int fd, const char *forced_name)
+/* A reply counts for the node that sent it: a router forwards a direct request to the owner. */
+static void read_replies(int fd, bool is_direct)
 {
 	struct stamp stamp;
 	char b[96];
@@ -202,13 +284,12 @@ static void read_replies(int fd, const char *forced_name)
 
 	while ((n = recv(fd, b, sizeof b - 1, 0)) > 0) {
 		b[n] = '\0';
-		if (!forced_name && strlen(b) + 1 + sizeof stamp == (size_t)n) {
+		if (!is_direct && strlen(b) + 1 + sizeof stamp == (size_t)n) {
 			memcpy(&stamp, b + n - sizeof stamp, sizeof stamp);
 			if (now_us() - stamp.asked > STOOD_STILL_US)
 				say_late(&stamp);
 		}
-		printf("%lld %s%s\n", (long long)now_us(), forced_name ? "=" : "",
-		       forced_name ? forced_name : b);
+		printf("%lld %s%s\n", (long long)now_us(), is_direct ? "=" : "", b);
 	}
 }
 
@@ -220,8 +301,6 @@ static void parse_watched(struct watched *w, char *arg, int index, const char *s
 	if (!eq ||
 	    sscanf(eq + 1, "%x:%x:%x:%x:%x:%x", &m[0], &m[1], &m[2], &m[3], &m[4], &m[5]) != 6)
 		die(arg);
-	*eq = '\0';
-	w->name = arg;
 	for (int i = 0; i < 6; i++)
 		w->mac[i] = (unsigned char)m[i];
 	w->port = (uint16_t)(PORT_BASE + index);
@@ -245,7 +324,7 @@ static void open_question(struct question *q, const char *interface)
 /* Between two of these lines are as many replies as questions, but for those under way. */
 static void say_asked(uint64_t asked, int client)
 {
-	read_replies(client, NULL);
+	read_replies(client, false);
 	printf("%lld #%llu\n", (long long)now_us(), (unsigned long long)asked);
 	(void)fflush(stdout);
 }
@@ -261,13 +340,13 @@ static int64_t client_period_us(void)
 
 static void loop(const struct question *q, struct watched *w, int n, int client)
 {
-	struct sockaddr_in to = {
-		.sin_family = AF_INET, .sin_port = htons(q->port), .sin_addr = q->vip};
 	int64_t next = now_us(), next_nodes = next, flushed = next, period = client_period_us();
-	struct pollfd p[NODES_MAX + 1];
-	struct stamp stamp = {0};
+	struct pollfd p[NODES_MAX + 2];
+	struct arp_entry entry;
 	uint64_t asked = 0;
 
+	arp_open(&entry, q);
+	p[n + 1] = (struct pollfd){.fd = entry.fd, .events = POLLIN};
 	for (int i = 0; i <= n; i++)
 		p[i] = (struct pollfd){.fd = i < n ? w[i].receive : client, .events = POLLIN};
 	while (!ended) {
@@ -280,22 +359,22 @@ static void loop(const struct question *q, struct watched *w, int n, int client)
 		if (t - next > STOOD_STILL_US)
 			printf("%lld !%lld\n", (long long)t, (long long)(t - next));
 		if (t >= next) {
-			stamp.asked = now_us();
-			(void)sendto(client, &stamp, sizeof stamp, 0, (struct sockaddr *)&to,
-				     sizeof to);
+			send_as_client(q, &entry, client);
 			asked++;
 			next = t - next > period ? t + period : next + period;
 		}
 		for (int i = 0; t >= next_nodes && i < n; i++)
-			ask_node(q, &w[i]);
+			send_to_mac(q, w[i].mac, w[i].port);
 		if (t >= next_nodes)
 			next_nodes = t + NODE_PERIOD_US;
 		struct timespec wait = {0, next > t ? (next - t) * 1000 : 0};
-		if (ppoll(p, (nfds_t)n + 1, &wait, NULL) <= 0)
+		if (ppoll(p, (nfds_t)n + 2, &wait, NULL) <= 0)
 			continue;
+		if (p[n + 1].revents)
+			arp_receive(&entry, q);
 		for (int i = 0; i <= n; i++)
 			if (p[i].revents)
-				read_replies(p[i].fd, i < n ? w[i].name : NULL);
+				read_replies(p[i].fd, i < n);
 	}
 	(void)fflush(stdout);
 }
@@ -311,7 +390,7 @@ static int watch(int argc, char **argv)
 	for (int i = 4; i < argc && n < NODES_MAX; i++, n++)
 		parse_watched(&w[n], argv[i], n, argv[1]);
 	open_question(&q, argv[0]);
-	loop(&q, w, n, udp_socket(argv[1], PORT_BASE - 1));
+	loop(&q, w, n, udp_socket(argv[1], CLIENT_PORT));
 	return 0;
 }
 
@@ -347,7 +426,7 @@ int main(int argc, char **argv)
 	signal(SIGTERM, on_term);
 	signal(SIGINT, on_term);
 	/* so that an overload starves the product and not the measurement */
-	if (sched_setscheduler(0, SCHED_FIFO, &priority) < 0)
+	if (sched_setscheduler(0, SCHED_FIFO, &priority) < 0 && errno != EPERM)
 		perror("probe: no real-time priority");
 	(void)mlockall(MCL_CURRENT | MCL_FUTURE);
 	if (argc == 4 && strcmp(argv[1], "respond") == 0)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Kills, freezes and starves the managers of a cluster by chance (docs/manager.md). `TROUBLE=SEED tests/e2e/run` does so in every scenario."""
+"""Kills, freezes and starves the managers of a cluster by chance (docs/manager.md). `make stress-manager` does so in every scenario."""
 import collections
 import contextlib
 import os

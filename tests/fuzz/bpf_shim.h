@@ -111,7 +111,7 @@ static inline void *shim_lookup(size_t bytes, const void *key)
 	return NULL;
 }
 
-/* Instead of hb/bpf/alarm.h: tests/e2e/lull.py has real timers. */
+/* Instead of hb/bpf/alarm.h: tests/e2e/test_offload.py has real timers. */
 static inline void alarm_set(__u32 node, __u64 us)
 {
 	assert(node < shim.state.n_nodes && us);

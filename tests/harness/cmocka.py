@@ -109,7 +109,7 @@ class Case(pytest.Item):
         self.add_marker(pytest.mark.group(batch))
 
     def reportinfo(self):
-        return self.path, self.line, f'{self.path.name}::{self.case}'
+        return self.path, self.line, f'{self.path.name}: {self.case}'
 
     def repr_failure(self, excinfo, style=None):
         if excinfo.errisinstance(pytest.fail.Exception):

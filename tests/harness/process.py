@@ -5,14 +5,17 @@ import os
 import signal
 import subprocess
 
+NICE = 10  # a tenth of the normal share: with less, a run on a busy machine would not finish
+
 
 def enter_idle_priority():
-    """Gives the calling process, which must lead its own session, the lowest CPU priority."""
-    os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
+    """Gives the calling process, which must lead its own session, a low CPU priority."""
+    os.sched_setscheduler(0, os.SCHED_BATCH, os.sched_param(0))
+    os.nice(NICE)
     # With autogroups the scheduler divides the time between sessions first (sched(7)), so the
     # policy of a process only counts within its session.
     with contextlib.suppress(OSError), open('/proc/self/autogroup', 'w', encoding='ascii') as file:
-        file.write('19')
+        file.write(str(NICE))
 
 
 def run_idle(command, **options):

@@ -18,7 +18,7 @@ MACHINES = (1, 2, 3)
 ADDRESS = '10.77.0.100'
 APART = 0.2  # seconds between pings
 # An agent that needs longer than stall_timeout to start loses its groups for a moment. It takes 0.1 s, but five on an emulated
-# machine. That no reply is lost is shown where nothing is emulated: tests/e2e/killed.py.
+# machine. That no reply is lost is shown where nothing is emulated: tests/e2e/test_hot_restart.py.
 EMULATED = 20
 # As holdfast-from-pacemaker(7) says
 DRBD = '''global { usage-count no; }

@@ -73,12 +73,5 @@ def soak(r, requests):
                 f'{after[0][1]} and {after[1][1]} descriptors')
 
 
-def short_soak(r):
-    """The longer one is `make soak-rest`."""
-    return soak(r, 4000)
-
-
-CONCURRENT = [short_soak]
-
 if __name__ == '__main__':
     sys.exit(work(*sys.argv[1:]))

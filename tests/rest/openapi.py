@@ -9,14 +9,14 @@ import functools
 import json
 import os
 import re
-import sys
 import warnings
 
 import jsonschema
+import yaml
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 # Of the package openapi-specification. There is none of 3.1, which differs mostly in what a schema is.
-OFFICIAL = '/usr/share/openapi-specification/schemas/v3.0/schema.json'
+OFFICIAL = '/usr/share/openapi-specification/schemas/v3.0/schema.yaml'
 # What any request may be answered with, though there is no such path, or no such method of it.
 REFUSALS = (400, 401, 403, 405, 413, 431, 503)
 warnings.filterwarnings('ignore', category=DeprecationWarning, module='jsonschema|openapi')
@@ -138,7 +138,7 @@ def faults_of_form():
     if document()['openapi'] != '3.1.0':
         yield 'it is not OpenAPI 3.1.0'
     with open(OFFICIAL, encoding='utf-8') as f:
-        for error in jsonschema.Draft4Validator(json.load(f)).iter_errors(as_3_0()):
+        for error in jsonschema.Draft4Validator(yaml.safe_load(f)).iter_errors(as_3_0()):
             yield f'{"/".join(map(str, error.absolute_path))}: {error.message[:300]}'
     for place, schema in schemas():
         try:
@@ -219,16 +219,3 @@ def unnoticed():
             said = str(error)
         if (wrong is None) != (said is None) or wrong and wrong not in said:
             yield f'check_reply{tuple(reply)}: {said}, not {wrong}'
-
-
-def main():
-    if not os.path.exists(OFFICIAL):  # as on systems that have no such package
-        print(f'SKIPPED: {OFFICIAL} is missing')
-        return 77
-    wrong = [*faults(), *unnoticed()]
-    print(*wrong or [f'{len(document()["paths"])} paths are described, and rightly'], sep='\n')
-    return 1 if wrong else 0
-
-
-if __name__ == '__main__':
-    sys.exit(main())

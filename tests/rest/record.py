@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""What a client of another product says to two gateways, and what they answer, for tests/rest/dialects.py to say again.
+"""What a client of another product says to two gateways, and what they answer, for tests/rest/test_rest_storage_apis.py to say again.
 
 Usage: record.py FILE CERTIFICATE KEY NAME=ADDRESS:PORT=ADDRESS:PORT OF THE GATEWAY...
 It stands before gateways of tests/rest/two_sites.py, takes TLS off, and writes FILE when it is told to end. Tokens of sessions, which

@@ -21,8 +21,8 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(TOP, 'tests/e2e'), os.path.join(TOP, 'tests/rest')]
 import lib  # noqa: E402
 import openapi  # noqa: E402
-from lib import Failure, Skipped  # noqa: E402
-from operations import Operated, check, group, names  # noqa: E402
+from lib import Failure  # noqa: E402
+from test_operations import Operated, check, group, names  # noqa: E402
 
 PORT = 29009
 V1 = '/api/v1/'
@@ -140,8 +140,8 @@ class Served:
 class Rig(Served, Operated):
     STEM, NET = 'server', 0
 
-    def __init__(self, tag='-rest', **kw):
-        super().__init__(groups, monitors, tag=tag, extra='stall_timeout = "1s"; flap_limit = 8;', **kw)
+    def __init__(self, **kw):
+        super().__init__(groups, monitors, extra='stall_timeout = "1s"; flap_limit = 8;', **kw)
         self.gateways = []
         self.ports = itertools.count(PORT + 1)
 

@@ -217,7 +217,10 @@ OVER_TEST(bridge, "type bridge", "ip link set left master over")
 OVER_TEST(bridge_with_address, "address 02:00:00:00:00:99 type bridge",
 	  "ip link set left master over")
 OVER_TEST(macvlan, "link left type macvlan mode bridge", "true")
+/* These two need kernel modules, so `make check-kernel` runs them on Debian's kernel. */
+/* pytest: vm */
 OVER_TEST(vlan, "link left type vlan id 5", "true")
+/* pytest: vm */
 OVER_TEST(bond, "type bond mode active-backup",
 	  "ip link set left down && ip link set left master over")
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Clients of other products through the whole gateway, with the program that understands them. What
- * real ones say is in tests/rest/dialects.py. */
+ * real ones say is in tests/rest/test_rest_storage_apis.py. */
 #include <stdarg.h>
 
 #include "tests/unit/rest_gateway.h"

@@ -1,0 +1,480 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Two nodes without a third, and the gateway of their network as the arbiter (docs/protocol.md, rules A1 to A9).
+
+A case is a fault and the node that it strikes, such as `frozen:n1`. Each node runs a group with a floating IP; a client on the
+same switch asks one of them, and each node directly, so that two owners are seen. FAULTS says for each fault where the groups
+are to be while it lasts; afterwards all must be well again, by itself. The times that are allowed are those that `holdfast
+config check` prints.
+"""
+import collections
+import json
+import os
+import random
+import shutil
+import time
+
+import pytest
+
+from lib import BIN, SETTLE, TOP, VIP, Cluster, Failure, build_helper, check, other, report, sh
+from test_configuration import kill_during_apply
+
+pytestmark = pytest.mark.netns
+
+STRESS_CLUSTERS = 3  # of `make stress-two-node`
+
+GATEWAY = '10.90.0.253'
+VIPS = {'web': VIP, 'db': '10.90.0.201'}
+HEARTBEATS = 'udp dport 7410 drop'
+EVERYTHING = 'drop'
+SLACK_MS = 1000  # programs that look and clients that ask are no real-time agents
+
+
+class Pair(Cluster):
+    def __init__(self, detection='300ms', extra=''):
+        super().__init__(nodes=2, detection=detection, extra=f'arbiter = "{GATEWAY}"; stall_timeout = "1s"; '
+                         f'startup_wait = "2s"; flap_limit = 8; flap_window = "5s"; {extra}')
+        self.others = self.others + ['g']
+        fip = '{{ type = "fip"; name = "ip-{0}"; address = "{1}/24"; check = "100ms"; }}'
+        # many cables are pulled here within minutes
+        self.groups = f'''( {{ name = "web"; failover_limit = 0; resources = ( {fip.format("web", VIPS["web"])} ); }},
+  {{ name = "db"; failover_limit = 0; nodes = [ "n2", "n1" ]; resources = ( {fip.format("db", VIPS["db"])} ); }} )'''
+
+    def number(self, name):
+        return 253 if name == 'g' else super().number(name)
+
+    def make_net(self):
+        super().make_net()
+        self.make_host('g')
+
+    def peer(self, node):
+        return next(n for n in self.names if n != node)
+
+    def between(self, rule=None, to=None):
+        """What the switch does with frames between the two nodes, or only with those to one of them."""
+        rules = ''.join(f'iifname "p{self.peer(n)}-0" oifname "p{n}-0" {rule}\n' for n in self.names if rule and to in (None, n))
+        sh('ip', 'netns', 'exec', self.ns('sw'), 'nft', '-f', '-', input=f'''table bridge apart
+delete table bridge apart
+table bridge apart {{
+chain dropped {{
+type filter hook forward priority 0
+{rules}}}
+}}
+''')
+
+    def where(self):
+        """Group -> nodes that have its address."""
+        out = {g: [] for g in VIPS}
+        for node in self.names:
+            try:
+                with open(f'/proc/{self.responders[node].pid}/net/fib_trie', encoding='ascii') as f:
+                    trie = f.read()
+            except OSError:
+                continue
+            for group, vip in VIPS.items():
+                if 'host LOCAL' in trie.partition(f'-- {vip}\n')[2].partition('--')[0]:
+                    out[group].append(node)
+        return out
+
+    def budget(self):
+        """What config check promises, in ms, and the lease."""
+        told = json.loads(sh(os.path.join(BIN, 'holdfast'), 'config', 'check', '--json', f'{self.dir}/n1/conf').stdout)
+        return told['budget']
+
+    def whole(self):
+        """Group -> node, if all is well."""
+        told = [self.status(n) for n in self.names]
+        if any(not s or not s.get('view') or len(s['view']['members']) != 2 for s in told):
+            return None
+        where = {g: n[0] for g, n in self.where().items() if len(n) == 1}
+        agreed = all(g['status'] == 'Online' and g['current'] == where.get(g['name']) for s in told for g in s['groups'])
+        return where if agreed and len(where) == len(VIPS) else None
+
+    def watch_anew(self):
+        """A client whose notes begin now."""
+        w = self.start_watch()
+        self.wait('the client to be answered', lambda: w.outage_ms(w.now() - 100000, w.now()) < 50)
+        return w
+
+    def off(self):
+        for node in self.names:
+            self.power_off(node)
+
+    def leave(self, node):
+        self.cli(node, 'server', 'stop', node, '--wait', '--yes')
+
+
+# Where the groups are while it lasts.
+STAY = 'stay'        # nothing moves
+PEER = 'peer'        # all of them on the other node
+NOBODY = 'nobody'
+ANY = 'any'          # each on one node
+BOTH = 'both'        # each on both nodes: the network is two, and no rule can help
+
+Fault = collections.namedtuple('Fault', 'begin end wanted limit')
+
+FAULTS = {
+    'cut': Fault(Pair.cut, Pair.mend, PEER, 'takeover'),
+    'blocked': Fault(Pair.block, lambda c, n: c.block(n, False), PEER, 'takeover'),
+    'power': Fault(Pair.power_off, Pair.boot, PEER, 'takeover'),
+    'killed': Fault(Pair.kill_agent, Pair.start, PEER, 'stalled'),
+    'frozen': Fault(Pair.freeze, Pair.thaw, PEER, 'stalled'),
+    'heartbeats': Fault(lambda c, _: c.between(HEARTBEATS), lambda c, _: c.between(), STAY, None),
+    'deaf': Fault(lambda c, n: c.between(HEARTBEATS, to=n), lambda c, _: c.between(), STAY, None),
+    'gateway': Fault(lambda c, _: c.cut('g'), lambda c, _: c.mend('g'), STAY, None),
+    'gateway-and-heartbeats': Fault(lambda c, _: (c.cut('g'), c.between(HEARTBEATS)),
+                                    lambda c, _: (c.mend('g'), c.between()), NOBODY, None),
+    'gateway-and-power': Fault(lambda c, n: (c.cut('g'), c.power_off(n)), lambda c, n: (c.mend('g'), c.boot(n)), NOBODY, None),
+    'stopped': Fault(Pair.leave, lambda c, n: c.cli(c.peer(n), 'server', 'start', n, '--wait'), PEER, 'left'),
+    'stopped-without-gateway': Fault(lambda c, n: (c.cut('g'), c.leave(n)),
+                                     lambda c, n: (c.cli(c.peer(n), 'server', 'start', n, '--wait'), c.mend('g')), PEER, 'left'),
+    'one-boots': Fault(lambda c, n: (c.off(), c.boot(c.peer(n))), Pair.boot, PEER, 'alone'),
+    'both-boot': Fault(lambda c, _: (c.off(), c.boot('n1'), c.boot('n2')), lambda c, _: None, ANY, 'alone'),
+    'isolated': Fault(lambda c, _: c.between(EVERYTHING), lambda c, _: c.between(), BOTH, None),
+}
+
+
+def limits(c):
+    """The longest outage of each kind, in ms."""
+    told = c.budget()
+    takeover = told['takeover']['worst_us'] / 1000
+    return {'takeover': takeover, 'stalled': takeover + 1000, 'alone': told['alone_us'] / 1000 + 1000, 'left': 500, None: 200}
+
+
+def is_so(c, wanted, before, victim):
+    where = c.where()
+    if wanted == STAY:
+        return where == {g: [n] for g, n in before.items()}
+    if wanted == PEER:
+        return all(n == [c.peer(victim)] or (n and victim in n and c.peer(victim) in n) for n in where.values())
+    if wanted == ANY:
+        return all(len(n) == 1 for n in where.values())
+    return all(len(n) == (2 if wanted == BOTH else 0) for n in where.values())
+
+
+def answers(c, w, wanted, before, victim):
+    """Who answers the client's group is who should."""
+    seen = w.answering(w.now() - 200000, w.now())
+    if wanted in (NOBODY, BOTH):
+        return len(seen) == (0 if wanted == NOBODY else 2)
+    return len(seen) == 1 and (wanted == ANY or seen == [before['web'] if wanted == STAY else c.peer(victim)])
+
+
+def play(c, name):
+    """Returns the longest outage of the client and the longest time with two answering nodes, in ms, and what was allowed."""
+    kind, victim = name.split(':')
+    fault, allowed = FAULTS[kind], limits(c)
+    before = c.wait('all to be well', c.whole)
+    w = c.watch_anew()
+    since = w.now()
+    fault.begin(c, victim)
+    if fault.limit == 'alone':
+        since = w.now()  # from the start of the agents
+    if fault.wanted == STAY:  # long enough for whoever would take something
+        end = time.monotonic() + allowed['takeover'] / 1000 + 0.3
+        while time.monotonic() < end:
+            check(is_so(c, STAY, before, victim), f'{name}: groups moved: {before}, {c.where()}')
+            time.sleep(0.05)
+    c.wait(f'{name}: the groups: {fault.wanted}', lambda: is_so(c, fault.wanted, before, victim) and
+           answers(c, w, fault.wanted, before, victim))
+    mended = w.now()
+    outage = w.outage_ms(since, mended)
+    both = 0 if fault.wanted == BOTH else w.both_ms(since, mended)
+    fault.end(c, victim)
+    if fault.wanted == BOTH:
+        mended = w.now()  # until then it is what must be
+    c.wait(f'{name}: all to be well again', c.whole)
+    c.wait('one node to answer', lambda: len(w.answering(w.now() - 200000, w.now())) == 1)
+    time.sleep(0.2)
+    both = max(both, w.both_ms(mended, w.now()))
+    if fault.wanted != NOBODY:
+        outage = max(outage, w.outage_ms(mended, w.now()))
+    return outage, both, allowed[fault.limit]
+
+
+def judge(c, name):
+    outage, both, allowed = play(c, name)
+    lease = c.status('n1')['lease_us'] / 1000
+    check(both <= lease, f'{name}: two nodes answered for {both:.0f} ms, longer than a lease ({lease:.0f} ms)')
+    check(FAULTS[name.split(':')[0]].wanted == NOBODY or outage <= allowed + SLACK_MS,
+          f'{name}: {outage:.0f} ms without service, {allowed:.0f} are allowed')
+    return outage, both
+
+
+def several(*names):
+    with Pair().up() as c:
+        return ', '.join(f'{n} {judge(c, n)[0]:.0f} ms' for n in names)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+@pytest.mark.serial
+def test_pair_cut_off():
+    report(several('cut:n1', 'blocked:n2', 'power:n1'))
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_daemons_hang():
+    report(several('killed:n1', 'frozen:n2'))
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_partition():
+    """They cannot hear each other, and nothing else is wrong."""
+    report(several('heartbeats:n1', 'deaf:n1', 'deaf:n2'))
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_without_gateway():
+    report(several('gateway:n1', 'gateway-and-heartbeats:n1', 'gateway-and-power:n2'))
+
+
+def test_pair_graceful_shutdown():
+    report(several('stopped:n1', 'stopped:n2', 'stopped-without-gateway:n1'))
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_boot():
+    report(several('both-boot:n1', 'one-boots:n1', 'one-boots:n2'))
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_split_with_gateway_on_both_sides():
+    """Not prevented, and over as soon as they meet."""
+    report(several('isolated:n1'))
+
+
+def test_pair_simulated(use_cluster):
+    """`holdfast simulate` foretells what the other scenarios see."""
+    c = use_cluster(Pair().up())
+    c.wait('all to be well', c.whole)
+    for option, node, heir in (('--down', 'n1', 'n2'), ('--cut', 'n1', 'n2'), ('--cut', 'n1,n2', 'n1'), ('--leave', 'n1', 'n2')):
+        told = c.cli('n2', 'simulate', option, node, check=False).stdout
+        row = next(line.split() for line in told.splitlines() if line.startswith('web '))
+        check(row[1:3] == ['n1', heir], f'{option} {node}: {row}')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_arbiter_unreachable(use_cluster):
+    """Said in the status, as an event, and by the check of a configuration, each time with the command that helps."""
+    c = use_cluster(Pair().up())
+    c.wait('all to be well', c.whole)
+    c.cut('g')
+    c.wait('an event', lambda: any(e['origin'] == 'n1' for e in c.events('n1', 'arbiter-silent')))
+    told = c.cli('n1', 'status', check=False)
+    check(told.returncode == 3 and f'Test it: ping {GATEWAY}' in told.stdout, f'exit {told.returncode}: {told.stdout}')
+    checked = c.run_in('n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf').stderr
+    check(f'arbiter = "{GATEWAY}" does not answer this machine' in checked, checked)
+    c.mend('g')
+    c.wait('the end of it', lambda: c.events('n1', 'arbiter-answers') and c.cli('n1', 'status', check=False).returncode == 0)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_busy_gateway(use_cluster):
+    """As routers do, the gateway answers a third of the pings: that is told, and who is left alone serves without a break."""
+    c = use_cluster(Pair().up())
+    c.wait('all to be well', c.whole)
+    sh('ip', 'netns', 'exec', c.ns('g'), 'nft', '-f', '-', input='''table ip busy {
+chain input {
+type filter hook input priority 0
+icmp type echo-request numgen random mod 100 < 65 drop
+}
+}
+''')
+    checked = c.run_in('n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf').stderr
+    check(f'arbiter = "{GATEWAY}" answers only' in checked, checked)
+    c.wait('the status to tell it', lambda: f'arbiter {GATEWAY} answers only' in c.cli('n2', 'status', check=False).stdout)
+    w = c.watch_anew()
+    c.power_off('n1')
+    c.wait('the other node to serve', lambda: w.answering(w.now() - 100000, w.now()) == ['n2'])
+    since = w.now()
+    time.sleep(4)  # each of its 13 timeouts would be interrupted by chance
+    outage = w.outage_ms(since, w.now())
+    check(outage < 200, f'{outage:.0f} ms without service while nothing happened')
+    report(f'no break over {outage:.0f} ms')
+
+
+class Fresh(Cluster):
+    """Two machines as the manual has them: each with its own /etc, /var/lib, /run and host name. The client is the gateway."""
+    NET = 0
+    ADDRESS = '10.0.0.100'
+
+    def make_host(self, name):
+        super().make_host(name)
+        if name not in self.names:
+            return
+        root = f'{self.dir}/{name}.root'
+        shutil.copytree('/etc', f'{root}/etc', symlinks=True, ignore=lambda *_: ['holdfast', 'netns'])
+        for path in ('etc/holdfast', 'var', 'run'):
+            os.makedirs(f'{root}/{path}')
+        # what it was told to run last keeps the machine
+        boot = (f'hostname {name}; mount --bind {root}/etc /etc; mount --bind {root}/var /var/lib; mount --bind {root}/run /run; '
+                'exec sleep infinity')
+        self.responders[name] = self.spawn(name, ['unshare', '-m', '-u', 'sh', '-c', boot], f'{name}.machine')
+        self.wait(f'{name} to be up', lambda: self.on(name, 'hostname', check=False).stdout.strip() == name and
+                  self.on(name, 'test', '-d', '/etc/holdfast', check=False).returncode == 0)
+
+    def on(self, node, *args, check=True):
+        return sh('nsenter', '-t', str(self.responders[node].pid), '-m', '-u', '-n', *args, check=check)
+
+    def has(self, node):
+        return f' {self.ADDRESS}/' in self.on(node, 'ip', '-4', '-o', 'addr').stdout
+
+
+def discard_queued_heartbeats(c, node):
+    """Avoids the defect that test_pair_ignores_heartbeats_from_before_the_failover records."""
+    c.wait(f'{node} to stop its group', lambda: not c.has(node))
+    c.ip(node, 'neigh flush all')
+
+
+def examples():
+    """The commands and files of the page, in their order."""
+    with open(os.path.join(TOP, 'docs/man/holdfast-two-nodes.7'), encoding='utf-8') as f:
+        text = f.read().replace('\\-', '-')
+    return [part.partition('\n.EE')[0] for part in text.split('.EX\n')[1:]]
+
+
+@pytest.mark.root
+def test_pair_from_manual(use_cluster):
+    """holdfast-two-nodes(7) to the letter, but for the package, scp and systemd."""
+    page = examples()
+    config = next(e for e in page if e.startswith('cluster'))
+    check(len(config.splitlines()) <= 12, 'too long')
+    c = use_cluster(Fresh(nodes=2))
+    c.make_net()
+    start = time.monotonic()
+    with open(f'{c.dir}/n1.root/etc/holdfast/holdfast.conf', 'w', encoding='utf-8') as f:
+        f.write(config)
+    for step in ('holdfast keygen', 'holdfast config check'):
+        command = next(line for e in page for line in e.splitlines() if line.startswith(step)).split()
+        told = c.on('n1', os.path.join(BIN, command[0]), *command[1:])
+    check('does not answer' not in told.stderr and 'if an arbiter answers' in told.stdout, f'{told.stderr}{told.stdout}')
+    for name in ('key', 'holdfast.conf'):
+        shutil.copy2(f'{c.dir}/n1.root/etc/holdfast/{name}', f'{c.dir}/n2.root/etc/holdfast/{name}')
+    for n in c.names:
+        c.agents[n] = c.spawn(n, ['nsenter', '-t', str(c.responders[n].pid), '-m', '-u', os.path.join(BIN, 'holdfastd')],
+                              f'{n}.log')
+
+    def healthy(node):
+        return c.on(node, os.path.join(BIN, 'holdfast'), 'status', check=False).stdout.startswith('healthy: all groups are online')
+    c.wait('both to be healthy', lambda: all(healthy(n) for n in c.names))
+    owner = next(n for n in c.names if c.has(n))
+    heir = next(n for n in c.names if n != owner)
+    c.run_in('c', 'ping', '-c', '1', '-W', '5', c.ADDRESS)
+    c.cut(owner)
+    cut = time.monotonic()
+    c.wait('the other node to answer', lambda: c.has(heir) and
+           c.run_in('c', 'ping', '-c', '1', '-W', '1', c.ADDRESS, check=False).returncode == 0)
+    outage = time.monotonic() - cut
+    told = c.on(heir, os.path.join(BIN, 'holdfast'), 'explain', 'web').stdout
+    check('failed over' in told or heir in told, told)
+    discard_queued_heartbeats(c, owner)
+    c.mend(owner)
+    c.wait('all to be well', lambda: all(healthy(n) for n in c.names))
+    check(c.has(heir) and not c.has(owner), 'it must stay where it is')
+    report(f'{len(config.splitlines())} lines of configuration, a failover after {cut - start:.0f} s, in {outage:.1f} s')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_config_killed():
+    """The one that is left ends what the other one had begun."""
+    kill_during_apply(Pair())
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_pair_arbiter_replaced(use_cluster):
+    """While the other node is off: an arbiter that does not answer is never put in force, and when the one in force has gone for good
+    there is a way to another one."""
+    other = '10.90.0.252'
+    c = use_cluster(Pair())
+    c.up()
+    c.wait_stable()
+    sh('ip', '-n', c.ns('g'), 'addr', 'add', f'{other}/23', 'dev', 'eth0')
+    text = c.config_text('n1')
+    path = f'{c.dir}/new.conf'
+
+    def apply(arbiter):
+        with open(path, 'w', encoding='utf-8') as f:
+            f.write(text.replace(GATEWAY, arbiter))
+        return c.cli('n1', 'config', 'apply', path, '--yes', check=False)
+
+    c.power_off('n2')
+    c.wait('n1 to serve both', lambda: c.where() == {'web': ['n1'], 'db': ['n1']})
+    r = apply('10.90.0.99')
+    check(r.returncode == 1 and 'no arbiter answers the pings of this node' in r.stderr, f'a wrong arbiter: {r}')
+    r = apply(other)
+    check(r.returncode == 1 and 'holdfast fence confirm n2' in r.stderr, f'n2 may go by the former one: {r}')
+    check(c.where() == {'web': ['n1'], 'db': ['n1']}, 'all goes on')
+    sh('ip', '-n', c.ns('g'), 'addr', 'del', f'{GATEWAY}/24', 'dev', 'eth0')
+    c.wait('n1 to stop', lambda: c.where() == {'web': [], 'db': []})
+    c.cli('n1', 'fence', 'confirm', 'n2', '--i-checked-that-it-is-off')
+    c.wait('n1 to serve by that word', lambda: c.where() == {'web': ['n1'], 'db': ['n1']})
+    r = apply(other)
+    check(r.returncode == 0, f'the way out: {r}')
+    c.boot('n2')
+    c.wait('n2 to follow', lambda: (c.status('n2') or {}).get('config_hash') == c.status('n1')['config_hash'])
+    c.wait_members('n1', ['n1', 'n2'])
+
+
+class NeedlessStop(Failure):
+    """The new owner has stopped a group that ran nowhere else."""
+
+
+def deliver_delayed_heartbeat(c):
+    """The owner forms a view of itself and then loses its link. Its kernel queues a heartbeat for
+    ARP, and sends it when the link returns, after the other node has taken over."""
+    owner = c.wait('both nodes to agree', c.whole)['web']
+    heir = other(c, owner)
+    c.run_in(owner, 'sysctl', '-qw', 'net.ipv4.neigh.eth0.mcast_solicit=100')  # keeps the queue
+
+    def is_resolving():
+        return 'INCOMPLETE' in c.ip(owner, f'neigh show {c.address(heir, 0)}').stdout
+    c.between(HEARTBEATS)
+    for node in c.names:
+        c.wait_members(node, [node])
+    c.cut(owner)
+    c.between()
+    c.wait('a heartbeat to be queued', is_resolving)
+    # Newer heartbeats normally follow within microseconds. Dropping them widens that window.
+    c.run_in(owner, 'nft', 'table inet mute { chain out { type filter hook output priority 0; '
+             'udp dport 7410 drop; }; }')
+    c.wait_owner([heir])
+    c.mend(owner)
+    c.wait('the queue to be sent', lambda: not is_resolving())
+    time.sleep(SETTLE)
+    if any(event['origin'] == heir for event in c.events(heir, 'group-offline')):
+        raise NeedlessStop(f'{heir} has stopped the group')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+@pytest.mark.xfail(raises=NeedlessStop, reason='a delayed heartbeat stops the new owner (A8)')
+def test_pair_ignores_heartbeats_from_before_the_failover():
+    for _ in range(6):  # on a busy machine, an attempt can miss the moment before the owner stops
+        with Pair().up() as c:
+            deliver_delayed_heartbeat(c)
+
+
+@pytest.mark.root
+@pytest.mark.stress
+@pytest.mark.timeout(0)
+@pytest.mark.parametrize('share', range(STRESS_CLUSTERS))
+def test_random_faults_under_load(use_cluster, share):
+    """RUNS random faults, or those that CASES names (such as frozen:n1), beside a busy loop."""
+    seed = int(os.environ.get('SEED') or random.randrange(1 << 30))
+    every = [f'{kind}:{node}' for kind in FAULTS for node in ('n1', 'n2')]
+    names = os.environ.get('CASES', '').split() or random.Random(seed).choices(every, k=int(os.environ.get('RUNS') or 200))
+    report(f'SEED={seed}')
+    c = use_cluster(Pair().up())
+    c.spawn_here([build_helper('load'), '1', '16', '86400'], 'load.log')
+    for name in names[share::STRESS_CLUSTERS]:
+        outage, both = judge(c, name)
+        report(f'{name:28} outage {outage:5.0f} ms, two nodes answered for {both:3.0f} ms')

@@ -1,0 +1,173 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What load balancers and operators hear of two sites with etcd, from the gateways of real agents: never of two that are active,
+and never of one that cannot know."""
+import json
+import signal
+import threading
+import time
+
+import pytest
+
+import rig
+import test_rest_federation as document
+import test_site_failover
+from lib import check, report
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+
+class Site(rig.Served, test_site_failover.Site):
+    """With a gateway on each node."""
+
+
+class World(test_site_failover.World):
+    SITE = Site
+
+    def __enter__(self):
+        super().__enter__()
+        self.both = 0
+        self.gateways = {}
+        for c in (self.here, self.there):
+            self.routes(c.ns('c'), c.NET)
+        self.here.enter()
+        for c in (self.here, self.there):
+            for n in c.names:
+                self.gateways[n] = rig.Gateway(c, n, rig.PORT, scheme='https').start()
+        return self
+
+    def ask(self, node, path, method='GET', user=None):
+        """The reply, and its status."""
+        reply = self.gateways[node].ask(method, f'/tcf/{path}', user=user, look=False)
+        return reply.body.decode(), reply.status
+
+    def heard(self):
+        """At each node, as a load balancer does."""
+        return {n: self.ask(n, 'is_active')[1] for n in self.gateways}
+
+    def wait_heard(self, **wanted):
+        return self.here.wait(f'load balancers to hear {wanted}', lambda: self.heard() == wanted)
+
+
+def watch(w, ends, seen):
+    """Both sites, one right after the other: a switch may lie between two questions, but not two of them."""
+    while not ends.is_set():
+        first, there, again = (w.ask(n, 'is_active')[1] for n in ('n2', 'm2', 'n2'))
+        seen.append((first, there, again) == (200, 200, 200))
+
+
+def roles(text):
+    return [site['status'] for site in json.loads(text)]
+
+
+def try_examples(w):
+    """Each example of the document of TCF-worker as it is printed, at the active site."""
+    rig.lib.sh('ip', '-n', w.here.ns('n1'), 'addr', 'add', f'{document.ADDRESS}/32', 'dev', 'lo')
+    rig.lib.sh('ip', '-n', w.here.ns('c'), 'route', 'add', document.ADDRESS, 'via', w.here.address('n1', 0))
+    with rig.Gateway(w.here, 'n1', 8080, anonymous_role='admin'):
+        for command, text, status in document.EXAMPLES:
+            if text[0] == '[':  # names and identities are those of the clusters; one may just be stopping
+                w.here.wait(f'{command} to say what the document says', lambda c=command, t=text: roles(document.ask(c)[0]) == roles(t))
+                continue
+            said, got = document.ask(command)
+            check((said, got) == (text, status), f'{command}: {said} {got}, not {text} {status}')
+
+
+def test_federation(use_cluster):
+    """Orders by HTTP switch the sites, and what load balancers hear follows: also of a site without etcd, and of a frozen agent."""
+    w = use_cluster(World('lease = "8s";'))  # etcd may take a tenth of that to answer, also while other tests take processor time
+    check(200 not in w.heard().values(), 'a site is active that nobody has promoted')
+    check(w.ask('n1', 'promote', 'POST')[1] == 401, 'anybody may promote')
+    check(w.ask('n1', 'promote', 'POST', 'user') == ('active', 200), 'not promoted')
+    w.wait_heard(n1=200, n2=200, m1=418, m2=418)
+    ends, seen = threading.Event(), []
+    watcher = threading.Thread(target=watch, args=(w, ends, seen), daemon=True)
+    watcher.start()
+    begin = time.monotonic()
+    toggled = w.ask('m2', 'toggle', 'POST', 'user')
+    check(toggled == ('active', 200), f'not toggled: {toggled}')
+    took = time.monotonic() - begin
+    w.wait_heard(n1=418, n2=418, m1=200, m2=200)
+    check(w.ask('m1', 'promote', 'POST', 'user') == ('active', 200), 'it was active already')
+    w.here.wait('the other one to have finished', lambda: roles(w.ask('m1', 'clusters')[0]) == ['active', 'passive'])
+    check(w.ask('m1', 'demote', 'POST', 'user') == ('passive', 200), 'not demoted')
+    w.wait_heard(n1=200, n2=200, m1=418, m2=418)
+
+    w.here.signal('n1', signal.SIGSTOP, tree=False)
+    w.here.wait('nobody to be sent to a frozen agent', lambda: w.ask('n1', 'is_active')[1] == 500)
+    w.here.signal('n1', signal.SIGCONT, tree=False)
+    w.wait_heard(n1=200, n2=200, m1=418, m2=418)
+    w.freeze_etcd(['here', 'third'])
+    w.here.wait('the site to go on without etcd', lambda: 'without etcd' in w.here.cli('n1', 'status', check=False).stdout)
+    w.wait_heard(n1=200, n2=200, m1=418, m2=418)
+    w.freeze_etcd(['here', 'third'], False)
+    w.wait_heard(n1=200, n2=200, m1=418, m2=418)
+    try_examples(w)
+    ends.set()
+    watcher.join()
+    check(not any(seen), 'load balancers heard of two that are active')
+    w.never_both()
+    report(f'switched in {took:.1f} s')
+
+
+SERVICE = """import http.server, sys
+class Service(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200)
+        self.send_header('Content-Length', '1')
+        self.end_headers()
+        self.wfile.write(sys.argv[1].encode())
+    def log_message(self, *_):
+        pass
+http.server.ThreadingHTTPServer(('', 80), Service).serve_forever()
+"""
+
+# Each site by its floating IP; its health by the gateway of one of its nodes.
+BALANCER = """defaults
+  mode http
+  timeout connect 1s
+  timeout client 5s
+  timeout server 5s
+frontend clients
+  bind 127.0.0.1:8000
+  default_backend sites
+backend sites
+  option httpchk
+  http-check send meth GET uri /tcf/is_active
+  http-check expect status 200
+  default-server check check-ssl verify none port {port} inter 100ms fall 1 rise 1
+  server here {here}:80 addr {here_gateway}
+  server there {there}:80 addr {there_gateway}
+"""
+
+
+def test_haproxy(use_cluster):
+    """HAProxy with is_active as its check sends clients to the active site, whichever that is, and to nobody if none can know."""
+    w = use_cluster(World())
+    for c in (w.here, w.there):
+        for n in c.names:
+            c.spawn(n, ['python3', '-c', SERVICE, n[0]], f'{n}.http')
+    with open(f'{w.dir}/haproxy.cfg', 'w', encoding='ascii') as f:
+        f.write(BALANCER.format(port=rig.PORT, here=w.here.vip, there=w.there.vip, here_gateway=w.gateways['n2'].address,
+                                there_gateway=w.gateways['m2'].address))
+    w.here.spawn('c', [test_site_failover.find('haproxy'), '-db', '-f', f'{w.dir}/haproxy.cfg'], 'haproxy.log')
+
+    def served():
+        return w.here.run_in('c', 'curl', '-s', '-m', '2', '-o', '-', '-w', '%{http_code}', 'http://127.0.0.1:8000/', check=False).stdout[-4:]
+
+    w.here.wait('nobody to be served while no site is active', lambda: served().endswith('503'))
+    times = []
+    for c, node in ((w.here, 'n1'), (w.there, 'm1'), (w.here, 'n2')):
+        begin = time.monotonic()
+        c.cli(node, 'site', 'promote', '--wait')
+        w.here.wait(f'clients to reach site {c.STEM}', lambda c=c: served() == f'{c.STEM}200')
+        times.append(time.monotonic() - begin)
+    w.freeze_etcd(['here', 'third'])
+    w.cut('here')
+    w.here.wait('nobody to be served without etcd and the other site', lambda: served().endswith('503'))
+    w.cut('here', False)
+    w.freeze_etcd(['here', 'third'], False)
+    w.here.wait('clients to reach it again', lambda: served() == 'n200')
+    story = w.here.cli('n1', 'explain', 'web').stdout
+    check('this site became the active one' in story, story)
+    w.never_both()
+    report(f'clients follow a switch within {max(times[1:]):.1f} s')

@@ -1,0 +1,600 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Another configuration for a cluster that runs: `holdfast config apply` on three real agents, and other nodes' agents
+asked through the channel."""
+import contextlib
+import json
+import os
+import signal
+import socket
+import subprocess
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from lib import BIN, VIP, Cluster, Failure, never_two, report, sh
+
+pytestmark = pytest.mark.netns
+
+
+def check(condition, what):
+    if not condition:
+        raise Failure(what)
+
+
+class Agent:
+    """A connection to an agent's socket that speaks Varlink."""
+
+    def __init__(self, cluster, node):
+        self.socket = socket.socket(socket.AF_UNIX)
+        self.socket.settimeout(60)
+        self.socket.connect(cluster.socket(node))
+        self.buffer = b''
+
+    def call(self, method, **parameters):
+        """The reply's parameters, or the error's name and parameters as a Failure."""
+        message = {'method': f'io.holdfast.Agent.{method}', 'parameters': parameters}
+        self.socket.sendall(json.dumps(message).encode() + b'\0')
+        while b'\0' not in self.buffer:
+            data = self.socket.recv(65536)
+            check(data, f'{method}: the agent closed the connection')
+            self.buffer += data
+        reply, _, self.buffer = self.buffer.partition(b'\0')
+        reply = json.loads(reply)
+        if 'error' in reply:
+            raise Failure(f"{reply['error']} {reply['parameters']}")
+        return reply['parameters']
+
+    def prepare(self, text):
+        self.call('ConfigPut', id='test', offset=0, text=text)
+        return self.call('ConfigPrepare', id='test')
+
+
+class Configured(Cluster):
+    def __init__(self, **kw):
+        super().__init__(detection='1s', **kw)
+
+    def up(self, start=True):
+        super().up(start)
+        if start:
+            self.wait_stable()
+            self.wait_channels()
+        return self
+
+    def wait_channels(self):
+        for a in self.names:
+            for b in self.names:
+                self.wait(f'{a} to reach {b}',
+                          lambda: self.cli(a, '-h', b, 'group', 'list', check=False).returncode == 0)
+
+    def apply(self, text, node='n1', *args, code=0):
+        path = f'{self.dir}/new.conf'
+        with open(path, 'w', encoding='utf-8') as f:
+            f.write(text)
+        r = self.cli(node, 'config', 'apply', path, '--yes', *args, check=False)
+        check(r.returncode == code, f'config apply: exit {r.returncode}, not {code}: {r.stdout} {r.stderr}')
+        return r.stdout + r.stderr
+
+    def hashes(self, nodes=None):
+        return {s['config_hash'] if s else None for s in map(self.status, nodes or self.names)}
+
+    def settled(self, generation, nodes=None):
+        """All work by the same configuration, of this generation, and have it in their files."""
+        def done():
+            for n in nodes or self.names:
+                s = self.status(n)
+                if not s or s['config_generation'] != generation or s['config_problem'] or s['config_pending']:
+                    return False
+                path = f'{self.dir}/{n}/state/config.applied'
+                if not os.path.exists(path):
+                    return False
+                with open(path, encoding='ascii') as f:
+                    if f'hash {s["config_hash"]}\n' not in f.read():
+                        return False
+            return len(self.hashes(nodes)) == 1
+        return self.wait(f'configuration {generation} everywhere', done)
+
+    def applied(self, node):
+        """When the node's configuration was applied, in microseconds."""
+        return self.status(node)['config_applied_wall_us']
+
+    def written(self, node):
+        return os.stat(f'{self.dir}/{node}/conf').st_mtime_ns // 1000
+
+    def pid(self, node):
+        return [e['args'][1] for e in self.events(node, 'agent-started') if e['origin'] == node][-1]
+
+
+def with_group(text, name='extra', more=''):
+    """A group of a program before all others: every index changes."""
+    return text.replace('groups = (', f'''groups = ( {{ name = "{name}"; nodes = [ "n2", "n3" ]; {more}
+  accept_split_brain_risk = true;
+  resources = ( {{ type = "exec"; name = "{name}-p"; start = [ "/bin/true" ]; stop = [ "/bin/true" ]; }} ); }},''', 1)
+
+
+def test_config_apply(use_cluster):
+    """What does not change goes on running, though every index does."""
+    c = use_cluster(Configured().up())
+    base = c.config_text('n1')
+    w = c.start_watch()
+    c.wait('replies', lambda: w.replies(w.now() - 200000))
+    since, owner = w.now(), c.holders()
+    pids = {n: c.pid(n) for n in c.names}
+    check(all(c.applied(n) == c.written(n) for n in c.names), 'what was never applied has the date of its file')
+    check('nothing to change' in c.apply(base), 'the same text changes nothing')
+    before = time.time_ns() // 1000
+    out = c.apply(base.replace('name = "web";', 'name = "web"; failback = "auto"; comment = "x";'))
+    check('group web: failback: "manual" -> "auto"' in out, out)
+    c.settled(1)
+    dates = {n: c.applied(n) for n in c.names}
+    check(all(before <= d <= time.time_ns() // 1000 for d in dates.values()), f'not {before} or later: {dates}')
+    text = with_group(base, 'aaa') + '''monitors = ( { name = "m"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; } );'''
+    out = c.apply(text, 'n2')
+    check('group aaa added' in out and 'monitor m added' in out, out)
+    c.settled(2)
+    c.wait('the new group', lambda: all(g['status'] == 'Online' for g in c.status('n3')['groups']))
+    c.wait('the new monitor', lambda: [m['status'] for m in c.status('n3')['monitors']] == ['Normal'])
+    c.apply(text.replace('detection_time = "1s"', 'detection_time = "800ms"').replace('check = "100ms"', 'check = "200ms"; refresh = "30s"'), 'n3')
+    c.settled(3)
+    check(c.holders() == owner, 'the address has moved')
+    # and the old group can still be moved, stopped and started by its new numbers
+    target = next(n for n in c.names if n != owner[0])
+    until = w.now()
+    c.cli('n1', 'group', 'move', 'web', target, '--wait')
+    c.wait('the move', lambda: c.holders() == [target])
+    check({n: c.pid(n) for n in c.names} == pids, 'an agent was restarted')
+    never_two(w, since, w.now())
+    gap = w.outage_ms(since, until)
+    check(gap < 300, f'{gap} ms without an answer')
+    with open(f'{c.dir}/n1/conf.previous', encoding='utf-8') as f:
+        check('detection_time = "1s"' in f.read(), 'the former file is kept')
+    report(f'three changes, longest gap {gap:.0f} ms')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_stop_groups(use_cluster):
+    """A resource that changes is stopped before, and started after."""
+    c = use_cluster(Configured().up())
+    base = c.config_text('n1')
+    text = base.replace(VIP, '10.90.0.201')
+    out = c.apply(text, code=64)
+    check('groups that must be restarted: web' in out and '--stop-groups' in out, out)
+    check(c.holders() != [], 'it goes on')
+    check(all(s['config_pending'] is None for s in map(c.status, c.names)), 'it is forgotten everywhere')
+    c.cli('n1', 'group', 'move', 'web', 'n3', '--wait')
+    c.apply(text, 'n1', '--stop-groups')
+    c.settled(1)
+    c.wait_group('n1', 'web', current=['n3'])
+    check(c.holders() == [], 'the old address has gone')
+    has = [n for n in c.names if '10.90.0.201/' in sh('ip', '-n', c.ns(n), '-4', '-o', 'addr').stdout]
+    check(len(has) == 1, f'{has} have the new address')
+    # a group that goes away: stopped, and gone
+    c.apply(with_group(text), 'n1')
+    c.wait('both groups', lambda: [g['status'] for g in c.status('n1')['groups']] == ['Online', 'Online'])
+    c.apply(text, 'n2', '--stop-groups')
+    c.settled(3)
+    check([g['name'] for g in c.status('n3')['groups']] == ['web'], 'one group is left')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_node_unreachable(use_cluster):
+    """A node has it ready, but the heartbeat that says so is lost: it is asked again, not refused."""
+    c = Configured()
+    c.detection = '8s'
+    use_cluster(c.up())
+    before = c.config_text('n1')
+    for n in ('n1', 'n3'):
+        c.deafen(n, to='n2')
+    with ThreadPoolExecutor(1) as pool:
+        done = pool.submit(c.apply, with_group(before))
+        c.wait('a refusal', lambda: [e for e in c.events('n1', 'request-answered') if 'does not have' in e['message']])
+        for n in ('n1', 'n3'):
+            c.hear(n)
+        done.result()
+    c.settled(1)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_restarted(use_cluster):
+    """A node takes part, but does not listen for commands yet, as just after a start of its agent: it is waited for, not refused."""
+    c = use_cluster(Configured().up())
+    c.wait('n1 to reach n3', lambda: c.cli('n1', '-h', 'n3', 'group', 'list', check=False).returncode == 0)
+    for pid in c.tree('n3'):  # the next one comes a second later
+        with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
+            if b'holdfast-channel' in f.read():
+                os.kill(pid, signal.SIGKILL)
+    check(c.cli('n1', '-h', 'n3', 'group', 'list', check=False).returncode, 'n3 can be reached')
+    c.apply(with_group(c.config_text('n1')))
+    c.settled(1)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_read_only(use_cluster):
+    """A node that cannot write its configuration file uses the new configuration all the same, says so, and does after a restart."""
+    c = use_cluster(Configured().up())
+    home = f'{c.dir}/n2'
+    parts = ''.join(f'mount --bind {d} {d} && ' for d in (home, f'{home}/state', f'{home}/run'))
+    sh('nsenter', '-t', str(c.tree('n2')[0]), '-m', 'sh', '-c', f'{parts} mount -o remount,ro,bind {home}')
+    c.apply(c.config_text('n1').replace('detection_time = "1s"', 'detection_time = "800ms"'))
+    c.settled(1, ['n1', 'n3'])
+    c.wait('n2 to say so', lambda: c.events('n1', 'config-unwritten'))
+    check(not c.events('n1', 'config-failed'), 'it is in force')
+    c.kill_agent('n2')
+    c.start('n2')
+    c.wait_members('n1', c.names)
+    c.settled(1)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_aborted(use_cluster):
+    """Who gives up while groups stop for his configuration has them back."""
+    c = Configured()
+    c.make_service()
+    c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1)
+    use_cluster(c.up())
+    with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n1').replace(VIP, '10.90.0.201'))
+    c.order('svc', 'slow-stop')
+    with subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket('n2'), 'config', 'apply', f'{c.dir}/new.conf',
+                           '--stop-groups'], stderr=subprocess.PIPE, text=True) as p:
+        c.wait_group('n1', 'web', 'Offline Pending')
+        p.terminate()
+        said = p.stderr.read()
+    check(p.returncode == 1 and 'start again' in said, f'exit {p.returncode}: {said}')
+    c.repair('svc', 'slow-stop')
+    c.wait_group('n1', 'web')
+    check(c.wait_owner() and c.running('svc'), 'with its address')
+    check(all(s['config_pending'] is None for s in map(c.status, c.names)), 'it is forgotten everywhere')
+
+
+def stop_for_change(c, at, address):
+    """`config apply` from this node, while the group it has to stop takes its time; the process."""
+    with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n1').replace(VIP, address))
+    c.order('svc', 'slow-stop')
+    p = subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(at), 'config', 'apply', f'{c.dir}/new.conf', '--stop-groups'],
+                         stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    c.wait_group('n2', 'web', 'Offline Pending')
+    return p
+
+
+def test_config_killed():
+    kill_during_apply(Configured())
+
+
+def kill_during_apply(c):
+    """Whoever applies a configuration is killed, or his node loses its power, while a group is stopped for it: it runs again, where it
+    ran. A person's stop stays."""
+    c.make_service()
+    idle = c.service('idle')
+    c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1).replace(
+        '( {', f'( {{ name = "idle"; accept_split_brain_risk = true; resources = ( {idle} ); }}, {{', 1)
+    with c.up():
+        c.wait_group('n1', 'idle')
+        c.cli('n1', 'group', 'stop', 'idle', '--wait')
+        c.cli('n1', 'group', 'move', 'web', 'n2', '--wait')
+        for end in ('the tool', 'the node'):
+            p = stop_for_change(c, 'n1', '10.90.0.201')
+            if end == 'the node':
+                c.power_off('n1')
+            p.kill()
+            p.wait()
+            c.repair('svc', 'slow-stop')
+            c.wait_group('n2', 'web', current=['n2'])
+            check(c.running('svc') == ['n2'] and c.has_address('n2'), f'after the end of {end}')
+        check(c.group('n2', 'idle')['status'] == 'Offline' and not c.running('idle'), 'what a person has stopped stays so')
+        check(not c.doubles(), f'{c.doubles()}')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_concurrent():
+    """Of two that are applied at once one is refused before any group is stopped for it."""
+    with Configured().up() as c, ThreadPoolExecutor(2) as pool:
+        for i in range(3):
+            wanted = {n: c.config_text('n1').replace(VIP, f'10.90.0.{201 + 2 * i + k}') for k, n in enumerate(('n2', 'n3'))}
+            for n, text in wanted.items():
+                with open(f'{c.dir}/new-{n}', 'w', encoding='utf-8') as f:
+                    f.write(text)
+            said = list(pool.map(lambda n: c.cli(n, 'config', 'apply', f'{c.dir}/new-{n}', '--stop-groups', check=False), wanted))
+            check(sorted(r.returncode for r in said) == [0, 1], f'one of two: {said}')
+            check("another 'config apply' is under way, on node n" in max(said, key=lambda r: r.returncode).stderr, f'{said}')
+            c.wait('the group', lambda: all(g['status'] == 'Online' for g in c.status('n1')['groups']))
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_bad_node(use_cluster):
+    """What one server cannot accept is applied nowhere."""
+    c = use_cluster(Configured().up())
+    base = c.config_text('n1')
+    before = c.hashes()
+    sh('ip', '-n', c.ns('n1'), 'link', 'add', 'extra0', 'type', 'veth', 'peer', 'name', 'extra1')
+    sh('ip', '-n', c.ns('n2'), 'link', 'add', 'extra0', 'type', 'veth', 'peer', 'name', 'extra1')
+    text = base.replace('name = "fip1";', 'name = "fip1"; interface = "extra0";')
+    out = c.apply(text, code=1)
+    check('n3: ' in out and 'there is no interface "extra0" on this server' in out and 'new.conf:' in out, out)
+    out = c.apply(base.replace('nodes = (', 'nodes = ( { bogus = 1; }, ', 1), code=1)
+    check('error:' in out and 'bogus' in out, out)
+    check('is not UTF-8' in c.apply_bytes(b'# caf\xe9\n' + base.encode()), 'latin 1 is refused')
+    check('over 1 MiB' in c.apply_bytes(b'#' * (1 << 20) + b'\n' + base.encode()), 'a huge file is refused')
+    check(c.hashes() == before, 'something was changed')
+    check(all(s['config_pending'] is None for s in map(c.status, c.names)), 'nothing is left behind')
+
+
+def apply_bytes(self, data):
+    path = f'{self.dir}/bytes.conf'
+    with open(path, 'wb') as f:
+        f.write(data)
+    r = self.cli('n1', 'config', 'apply', path, '--yes', check=False)
+    check(r.returncode == 1, f'exit {r.returncode}')
+    return r.stderr
+
+
+Configured.apply_bytes = apply_bytes
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_command_rejected(use_cluster):
+    """An order that agents write into the configuration: what a node has against it is said at once."""
+    c = use_cluster(Configured().up())
+    for n in c.names:
+        sh('ip', '-n', c.ns(n), 'link', 'add', 'extra0', 'type', 'veth', 'peer', 'name', 'extra1')
+    c.apply(with_group(c.config_text('n1')).replace('name = "fip1";', 'name = "fip1"; interface = "extra0";'), 'n1', '--stop-groups')
+    c.settled(1)
+    Agent(c, 'n1').call('AccountAdd', name='anna')
+    c.settled(2)
+    sh('ip', '-n', c.ns('n3'), 'link', 'del', 'extra0')
+
+    def asked():
+        with open(f'{c.dir}/n3.log', encoding='utf-8') as f:
+            return f.read().count('command ConfigPrepare')
+    before = asked()
+    try:
+        Agent(c, 'n1').call('AccountAdd', name='otto')
+        raise Failure('n3 should refuse it')
+    except Failure as error:
+        check('no interface "extra0"' in str(error) and 'n3' in str(error), str(error))
+    check(asked() - before == 1, f'asked {asked() - before} times')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_edited(use_cluster):
+    """A file that was changed by hand, and an old copy of it, are told of before they do harm."""
+    c = use_cluster(Configured().up())
+
+    def warned(node):
+        return [w for w in c.status(node)['warnings'] if 'changed by hand' in w]
+    base = c.config_text('n1')
+    with open(f'{c.dir}/n2/conf', encoding='utf-8') as f:
+        file = f.read()
+    for text, wanted in ((file.replace('name = "web";', 'name = "web"; comment = "mine";'), 1), ('# only a comment\n' + file, 0)):
+        with open(f'{c.dir}/n2/conf', 'w', encoding='utf-8') as f:
+            f.write(text)
+        c.wait(f'{wanted} warnings', lambda: len(warned('n2')) == wanted)
+    with open(f'{c.dir}/n2/conf', 'w', encoding='utf-8') as f:
+        f.write(file.replace('name = "web";', 'name = "web"; comment = "mine";'))
+    c.wait('a warning', lambda: warned('n2'))
+    out = c.apply(base.replace('name = "web";', 'name = "web"; failback = "auto";'), 'n1')
+    check('n2: ' in out and 'was changed by hand on this node' in out, out)
+    c.settled(1)
+    c.wait('its end', lambda: not warned('n2'))
+    out = c.apply(with_group(base), 'n3')  # by somebody who has not seen that
+    check('takes back what configuration 1 changed' in out and 'failback: "auto" -> "manual"' in out, out)
+    out = c.apply(with_group(base).replace('name = "web";', 'name = "web"; comment = "x";'), 'n3')
+    check('takes back' not in out, out)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_warned(use_cluster):
+    """What is hardly meant, and what a machine lacks, is said when it is applied, and in the status for as long as it is so."""
+    c = use_cluster(Configured().up())
+
+    def warned():
+        return [w for w in c.status('n2')['warnings'] if any(part in w for part in parts)]
+    parts = 'without resources does nothing', '"/no/such" cannot be executed'
+    base = c.config_text('n1')
+    out = c.apply(with_group(base, more='autostart = false;').replace('stop = [ "/bin/true" ]', 'stop = [ "/no/such" ]', 1)
+                  .replace('groups = (', 'groups = ( { name = "empty"; },', 1))
+    check(all(part in out for part in (*parts, 'group empty added')), out)
+    c.wait('both warnings', lambda: len(warned()) == 2)
+    c.settled(1)
+    c.for_all('holdfast')  # which has no holdfast-tool beside it
+    with open(f'{c.dir}/base.conf', 'w', encoding='utf-8') as f:
+        f.write(base)
+    said = sh(f'{c.dir}/holdfast', '--socket', c.socket('n1'), 'config', 'apply', f.name, '--yes')
+    check('cannot show the differences' in said.stderr, said)
+    c.wait('their end', lambda: not warned())
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_node_absent(use_cluster):
+    """A server that was away gets what it missed; one whose file was changed by hand is only shown."""
+    c = use_cluster(Configured().up())
+    base = c.config_text('n1')
+    Agent(c, 'n3').prepare(with_group(base, 'never'))  # by somebody who did not go on: it must not be in the way
+    c.kill_agent('n3')
+    c.wait_members('n1', ['n1', 'n2'])
+    out = c.apply(with_group(base, 'aaa'))
+    check('n3 is unreachable: it will get the new configuration' in out, out)
+    c.settled(1, ['n1', 'n2'])
+    c.apply(with_group(with_group(base, 'aaa'), 'bbb'))
+    c.settled(2, ['n1', 'n2'])
+    c.start('n3')
+    c.settled(2)
+    c.wait_members('n1', c.names)
+    with open(f'{c.dir}/n3/conf', encoding='utf-8') as f:
+        check('name = "bbb"' in f.read(), 'the file of n3')
+    with open(f'{c.dir}/n3/conf.previous', encoding='utf-8') as f:
+        check('name = "bbb"' not in f.read(), 'its former file is kept')
+    # by hand: left alone and shown
+    c.kill_agent('n2')
+    with open(f'{c.dir}/n2/conf', encoding='utf-8') as f:
+        text = f.read()
+    with open(f'{c.dir}/n2/conf', 'w', encoding='utf-8') as f:
+        f.write(text.replace('failback = "manual"', 'failback = "auto"') if 'failback' in text else
+                text.replace('name = "bbb";', 'name = "bbb"; failback = "auto";'))
+    c.start('n2')
+    c.wait_members('n1', c.names)
+    c.wait('n2 to differ', lambda: any(s['config_differs'] for s in c.status('n1')['servers'] if s['name'] == 'n2'))
+    c.wait('n1 to reach n2', lambda: c.cli('n1', '-h', 'n2', 'group', 'list', check=False).returncode == 0)
+    r = c.cli('n1', 'config', 'diff', 'n2', check=False)
+    check(r.returncode == 1 and 'n2: group' in r.stdout and 'failback' in r.stdout, r.stdout + r.stderr)
+    time.sleep(3)  # a moment in which it could be replaced
+    check(len(c.hashes()) == 2, 'a file that was changed by hand must not be replaced')
+    c.apply(base, 'n1', '--stop-groups')
+    c.settled(3)
+    check(c.cli('n1', 'config', 'diff', check=False).returncode == 0, 'no difference is left')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_invalid_on_one_node(use_cluster):
+    """A node that was away does not take what is an error only with its own watchdog."""
+    c = use_cluster(Configured().up(start=False))
+    own = 'watchdog = {{ device = "{}"; timeout = "60s"; }}; key_file'
+    texts = {n: c.config_text(n).replace('key_file', own.format('/dev/none' if n != 'n3' else '/dev/none3')) for n in c.names}
+    for n in c.names:
+        c.write_config(n, texts[n])
+        c.start(n)
+    c.wait_stable()
+    c.wait_channels()
+    c.kill_agent('n3')
+    c.wait_members('n1', ['n1', 'n2'])
+    c.apply(texts['n1'] + 'monitors = ( { name = "own"; type = "userspace"; interval = "1s"; timeout = "60s"; watchdog = "/dev/none3"; } );')
+    c.settled(1, ['n1', 'n2'])
+    c.start('n3')
+    c.wait('n3 to say why not', lambda: 'already used by holdfastd' in ((c.status('n3') or {}).get('config_problem') or ''))
+    with open(f'{c.dir}/n3/conf', encoding='utf-8') as f:
+        check(f.read() == texts['n3'], 'its file was replaced')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_interrupted(use_cluster):
+    """A server that dies between the two steps has it when it comes back; two operators cannot mix theirs."""
+    c = use_cluster(Configured().up())
+    base = c.config_text('n1')
+    first, second = with_group(base, 'aaa'), with_group(base, 'bbb')
+    agents = {n: Agent(c, n) for n in c.names}
+    replies = {n: a.prepare(first) for n, a in agents.items()}
+    check(len({r['hash'] for r in replies.values()}) == 1, 'one hash')
+    agents['n2'].prepare(second)
+    try:
+        agents['n1'].call('ConfigCommit', hash=replies['n1']['hash'])
+        raise Failure('what one member does not have ready was accepted')
+    except Failure as error:
+        check('not-ready' in str(error), str(error))
+    agents['n2'].prepare(first)
+    c.kill_agent('n2')
+    try:
+        agents['n1'].call('ConfigCommit', hash=replies['n1']['hash'])
+    except Failure as error:  # it may still count as a member
+        check('not-ready' in str(error) or 'timeout' in str(error), str(error))
+        c.wait_members('n1', ['n1', 'n3'])
+        agents['n1'].call('ConfigCommit', hash=replies['n1']['hash'])
+    c.settled(1, ['n1', 'n3'])
+    check(os.path.exists(f'{c.dir}/n2/state/config.pending'), 'n2 has kept it')
+    c.start('n2')
+    c.settled(1)
+    c.wait_members('n1', c.names)
+    check(not os.path.exists(f'{c.dir}/n2/state/config.pending'), 'what was pending is done')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_config_stopped_cluster(use_cluster):
+    """Votes change only while all are stopped; the agents start again by themselves, in the same processes."""
+    c = use_cluster(Configured().up())
+    base = c.config_text('n1')
+    text = base.replace('{ name = "n1";', '{ name = "n1"; votes = 2;')
+    out = c.apply(text, code=1)
+    check('votes of node n1' in out and "'holdfast cluster stop'" in out, out)
+    c.cli('n1', 'cluster', 'stop', '--yes', '--wait')
+    c.wait('all to be stopped', lambda: all(
+        s['mode'] == 'stopped' for n in c.names for s in c.status(n)['servers'] if s['self']))
+    pids = {n: c.agents[n].pid for n in c.names}
+    c.apply(text)
+    for n in c.names:
+        c.wait_members(n, c.names)
+    check(all(c.status(n)['votes_total'] == 4 for n in c.names), 'the votes count')
+    check(pids == {n: c.agents[n].pid for n in c.names} and all(p.poll() is None for p in c.agents.values()),
+          'the processes are the same')
+    check(all(c.pid(n) == pids[n] for n in c.names), 'started again in place')
+    for n in c.names:
+        with open(f'{c.dir}/{n}/state/config.applied', encoding='ascii') as f:
+            check(f'\nwall_us {c.applied(n)}\n' in f.read(), 'the date stays after a start')
+    c.wait_stable()
+    c.wait_channels()
+    # without an agent
+    c.cli('n1', 'config', 'export', f'{c.dir}/exported')
+    with open(f'{c.dir}/exported', encoding='utf-8') as f:
+        check('votes = 2' in f.read(), 'what was exported')
+    check(c.cli('n1', 'config', 'export', f'{c.dir}/exported', check=False).returncode == 1, 'not twice')
+    c.signal('n3', signal.SIGTERM, tree=False)
+    c.agents['n3'].wait()
+    own = text.replace(f'{c.dir}/n1/', f'{c.dir}/n3/')
+    with open(f'{c.dir}/offline.conf', 'w', encoding='utf-8') as f:
+        f.write(own.replace('name = "web";', 'name = "web"; comment = "offline";'))
+    r = c.cli('n3', 'config', 'apply', '--offline', f'{c.dir}/offline.conf', '--config', f'{c.dir}/n3/conf', check=False)
+    check(r.returncode == 0, r.stderr)
+    c.start('n3')
+    c.wait_members('n3', c.names)
+    check([g['name'] for g in c.status('n3')['groups']] == ['web'], 'it runs')
+    r = sh(os.path.join(BIN, 'holdfast'), '--socket', c.socket('n3'), 'config', 'apply', '--offline',
+           f'{c.dir}/offline.conf', '--config', f'{c.dir}/n3/conf', check=False)
+    check(r.returncode == 75, 'not while an agent runs')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_other_hosts(use_cluster):
+    """-h: every agent from every other one; a channel that dies is started again; a cut link costs a try."""
+    c = use_cluster(Configured(links=2).up())
+    for a in c.names:
+        for b in c.names:
+            s = json.loads(c.cli(a, '-h', b, 'status', '--json', check=False).stdout)
+            check(s['self'] == b, f'{a} asked {b}, {s["self"]} answered')
+    check(json.loads(c.cli('n1', '-h', '10.91.0.3', 'status', '--json').stdout)['self'] == 'n3', 'by address')
+    r = c.cli('n1', '-h', 'nobody', 'status', check=False)
+    check(r.returncode == 4 and "'nobody'" in r.stderr, r.stderr)
+    c.cli('n3', 'group', 'move', 'web', '-h', 'n1', '--wait')
+    c.cut('n2', 0)
+    check(c.cli('n1', '-h', 'n2', 'group', 'list').returncode == 0, 'by the other link')
+    c.mend('n2', 0)
+    parents = {int(p.split()[0]): int(p.split()[1]) for p in sh('ps', '-eo', 'pid,ppid,args').stdout.splitlines()[1:]
+               if 'holdfast-channel' in p and int(p.split()[0]) in c.tree('n2')}
+    victims = [pid for pid, parent in parents.items() if parent not in parents]  # the process of a connection may not have ended yet
+    check(len(victims) == 1, f'channels of n2: {victims}')
+    os.kill(victims[0], signal.SIGKILL)
+    c.wait('an event', lambda: c.events('n2', 'channel-ended'))
+    c.wait('a new channel', lambda: c.cli('n1', '-h', 'n2', 'group', 'list', check=False).returncode == 0)
+    c.wait_members('n2', c.names)
+    c.power_off('n3')
+    r = c.cli('n1', '-h', 'n3', 'status', check=False)
+    check(r.returncode == 4 and 'link 1 (10.90.0.3:7411)' in r.stderr, r.stderr)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_commands_cut(use_cluster):
+    """Nodes with jumbo frames at a switch without: commands pass. A closed port is told before somebody needs it."""
+    c = use_cluster(Configured().up())
+    for n in c.names:  # nor does the kernel cut long segments for its neighbour
+        sh('ip', '-n', c.ns(n), 'link', 'set', 'eth0', 'mtu', '9000', 'gso_max_segs', '1')
+    for n in c.names[1:]:
+        told = json.loads(c.cli('n1', '-h', n, 'status', '--json', check=False).stdout)
+        check(told['self'] == n and len(json.dumps(told)) > 2000, f'{n} answers through the switch')
+    c.run_in('n2', 'nft', 'table inet closed { chain in { type filter hook input priority 0; tcp dport 7411 drop; }; }')
+    c.wait('the status to tell it', lambda: 'commands do not reach node n2: ' in c.cli('n1', 'status', check=False).stdout)
+    c.run_in('n2', 'nft', 'flush ruleset')
+    c.wait('the end of it', lambda: 'commands do not reach' not in c.cli('n1', 'status', check=False).stdout)

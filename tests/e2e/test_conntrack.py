@@ -1,0 +1,189 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A pair of firewalls with NAT, whose connections survive each of them (holdfast-connections(7)), with Debian's conntrackd.
+
+Clients are behind link 0, a server is behind link 1. A router would send on what is meant for the address of the other one, as if it
+answered itself, so nothing goes back to where it came from. The others let nothing pass that does not belong to a known connection, and each
+gets a port by chance, so that a node that was not told of one cannot carry it on."""
+import contextlib
+import hashlib
+import json
+import os
+
+import pytest
+
+from lib import BIN, TOP, VIP, Cluster, Failure, check, never_two, other, report, sh
+
+pytestmark = pytest.mark.netns
+
+OUTSIDE = '10.91.0.200'
+SERVER = '10.91.0.100'
+RULES = f'''table ip wall {{
+chain forward {{
+type filter hook forward priority filter; policy drop
+iifname eth0 oifname eth0 drop
+ct state established accept
+iifname eth0 tcp flags & (syn | ack) == syn ct state new accept
+}}
+chain nat {{
+type nat hook postrouting priority srcnat
+oifname eth1 ip saddr 10.90.0.254 meta l4proto tcp snat to {OUTSIDE}:20000-29999 fully-random
+}}
+}}
+'''
+# Says a number, and waits until it comes back. After each it notes the time.
+TALK = f'''import socket, time
+s = socket.create_connection(('{SERVER}', 7), 20)
+n = 0
+while True:
+    n += 1
+    s.sendall(b'%9d' % n)
+    assert int(s.recv(9, socket.MSG_WAITALL)) == n
+    print(time.monotonic_ns() // 1000, flush=True)
+    time.sleep(0.005)
+'''
+LOAD = '''import hashlib, os, socket, time
+total = hashlib.sha256()
+with socket.create_server(('', 80)) as s:
+    c = s.accept()[0]
+    c.recv(4096)
+    c.sendall(b'HTTP/1.0 200 OK\\r\\n\\r\\n')
+    while not os.path.exists('enough'):
+        data = os.urandom(10000)
+        c.sendall(data)
+        total.update(data)
+        time.sleep(0.01)
+    c.close()
+print(total.hexdigest())
+'''
+ECHO = '''import socket
+with socket.create_server(('', 7)) as s:
+    c = s.accept()[0]
+    while True:
+        c.sendall(c.recv(9, socket.MSG_WAITALL))
+'''
+
+
+class Pair(Cluster):
+    def __init__(self):
+        super().__init__(nodes=3, links=2, witnesses=['n3'], detection=None)
+        self.others.append('s')
+        self.copiers = {}
+        self.groups = f'''( {{ name = "wall"; resources = (
+  {{ type = "connections"; name = "flows"; }},
+  {{ type = "fip"; name = "inside"; address = "{VIP}/24"; depends = "flows"; }},
+  {{ type = "fip"; name = "outside"; address = "{OUTSIDE}/24"; depends = "flows"; }} ); }} );
+monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n1", "n2" ]; command = [ "{BIN}/holdfast-connections", "check" ]; }} )'''
+
+    def number(self, name):
+        return 100 if name == 's' else super().number(name)
+
+    def make_net(self):
+        super().make_net()
+        self.make_host('s')
+        sh('ip', '-n', self.ns('s'), 'link', 'set', 'eth0', 'down')
+        sh('ip', '-n', self.ns('c'), 'link', 'set', 'eth1', 'down')
+        sh('ip', '-n', self.ns('c'), 'route', 'add', '10.91.0.0/24', 'via', VIP)
+
+    def start_responder(self, node):
+        """Before the agent."""
+        super().start_responder(node)
+        if node in self.witnesses:
+            return
+        sh('ip', 'netns', 'exec', self.ns(node), 'sh', '-c', 'sysctl -qw net.ipv4.ip_forward=1; exec nft -f -', input=RULES)
+        self.copy(node)
+
+    def copy(self, node):
+        """By the configuration of the manual page, with addresses and paths of our own."""
+        with open(f'{TOP}/docs/man/holdfast-connections.7', encoding='utf-8') as f:
+            text = 'Sync {' + f.read().partition('\nSync {')[2].partition('\n.EE')[0]
+        here, there = self.address(node, 0), self.address(other(self, node), 0)
+        outside = ''.join(f'\nIPv4_address {self.address(n, 1)}' for n in self.names)
+        for old, new in (('Address Ignore {', 'Address Ignore {' + outside), ('10.0.0.1\n', f'{here}\n'), ('10.0.0.2\n', f'{there}\n'), ('/run/lock', f'{self.dir}/{node}'),
+                         ('/run/', f'{self.dir}/{node}/'), ('General {', 'General {\n    Systemd no')):
+            check(old in text, f'the page has no {old} any more')
+            text = text.replace(old, new)
+        with open(f'{self.dir}/{node}/conntrackd', 'w', encoding='ascii') as f:
+            f.write(text)
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(f'{self.dir}/{node}/conntrackd.lock')  # as the page has systemd do it
+        self.copiers[node] = self.spawn(node, ['conntrackd', '-C', f'{self.dir}/{node}/conntrackd'], f'{node}.conntrackd')
+
+    def own_mounts(self, node):
+        if node in self.witnesses:
+            return ''
+        return f'mount --bind {self.dir}/{node}/conntrackd /etc/conntrackd/conntrackd.conf; mount -t tmpfs tmpfs /run/lock;'
+
+    def power_off(self, node):
+        super().power_off(node)
+        self.copiers[node].kill()
+        self.copiers[node].wait()
+
+    def wait_copied(self, node, n):
+        """It could carry on so many connections to the server."""
+        def ask(*what):
+            return sh('conntrackd', '-C', f'{self.dir}/{node}/conntrackd', *what, check=False).stdout
+        try:
+            self.wait(f'{node} to know {n} connections', lambda: ask('-e').count(f'ESTABLISHED src=10.90.0.254 dst={SERVER}') == n)
+        except Failure as failure:
+            raise Failure(f'{failure}. It knows: {ask("-e")} {ask("-i")} {ask("-s", "network")}') from failure
+
+    def times(self):
+        with open(f'{self.dir}/talk', encoding='ascii') as f:
+            return [int(t) for t in f.read().split('\n')[:-1]]
+
+
+def said_last(c, node, what):
+    """Of the connections, when it took the addresses over."""
+    return what in [json.dumps(e) for e in c.events(node, 'resource-online') if '"flows"' in json.dumps(e)][-1]
+
+
+def test_connections(use_cluster):
+    """A talk and a download go on while their firewall is cut off, the next one dies, and the first one is back and left again."""
+    c = use_cluster(Pair())
+    c.up()
+    owner = c.wait_owner()
+    w = c.start_watch()
+    c.spawn('s', ['python3', '-c', ECHO], 'echo')
+    served = c.spawn('s', ['env', '-C', c.dir, 'python3', '-c', LOAD], 'served')
+    c.wait('both servers', lambda: all(f':{p} ' in c.run_in('s', 'ss', '-Hltn').stdout for p in (7, 80)))
+    talk = c.spawn('c', ['python3', '-c', TALK], 'talk')
+    load = c.spawn('c', ['curl', '-sSf', '-o', f'{c.dir}/got', f'http://{SERVER}/'], 'curl')
+    c.wait('the talk to begin', lambda: c.times())
+
+    def goes_on(what, since):
+        c.wait(f'the talk to go on after {what}', lambda: talk.poll() is not None or c.times()[-1] > since + 500000)
+        check(talk.poll() is None and load.poll() is None, f'{what}: a connection was cut')
+        times = [t for t in c.times() if t > since - 100000]
+        return f'{max(b - a for a, b in zip(times, times[1:])) / 1000:.0f} ms {what}'
+
+    heir, told = other(c, owner), []
+    for fault, what in ((c.cut, 'cut off'), (c.power_off, 'dead'), (None, 'moved')):
+        c.wait_copied(heir, 2)
+        since = w.now()
+        if fault:
+            fault(owner)
+        else:
+            c.cli(owner, 'group', 'move', 'wall', heir, '--wait')
+        c.wait_owner([heir])
+        told.append(goes_on(what, since))
+        check(said_last(c, heir, ' connections are known'), f'{heir} does not say how many it knows')
+        if fault == c.cut:
+            c.mend(owner)
+        elif fault:
+            c.boot(owner)
+        c.wait_stable()
+        owner, heir = heir, owner
+    with open(f'{c.dir}/enough', 'w', encoding='ascii'):
+        pass
+    check(served.wait(60) == load.wait(60) == 0, 'the download did not end')
+    with open(f'{c.dir}/got', 'rb') as f, open(f'{c.dir}/served', encoding='ascii') as told_by:
+        check(hashlib.sha256(f.read()).hexdigest() == told_by.read().strip(), 'the download has gaps')
+    never_two(w, 0, w.now())
+
+    c.copiers[heir].kill()  # without it the service moves all the same, and everybody is told
+    c.copiers[heir].wait()
+    said = sh('ip', 'netns', 'exec', c.ns(heir), 'sh', '-c', f'{c.own_mounts(heir)} {BIN}/holdfast-connections check', check=False)
+    check(said.returncode == 1 and 'does not run' in said.stdout, f'check: {said.stdout}')
+    c.cli(owner, 'group', 'move', 'wall', heir, '--wait')
+    check(said_last(c, heir, 'open connections are lost: conntrackd does not run'), f'{heir} does not say that they are lost')
+    report(f'longest silence of a connection: {", ".join(told)}')

@@ -1,0 +1,250 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""File systems on a disk that all nodes reach: a loop device, and mounts of its own for each node."""
+import os
+import shutil
+import subprocess
+
+import pytest
+
+from lib import BIN, TOP, check, other, sh
+from test_groups import Services, group
+
+pytestmark = pytest.mark.root
+
+
+class Disk(Services):
+    """One file system, mounted at DIR/data of the node that has it."""
+
+    MORE = ''
+
+    def __init__(self, **kw):
+        self.loop = None
+        super().__init__(self.make_groups, **kw)
+
+    def make_groups(self, _):
+        sh('truncate', '-s', '16M', f'{self.dir}/disk')
+        sh('mkfs.ext4', '-q', '-F', f'{self.dir}/disk')
+        self.loop = sh('losetup', '-f', '--show', f'{self.dir}/disk').stdout.strip()
+        disk = f'{{ type = "disk"; name = "data"; device = "{self.loop}"; mount_point = "{self.dir}/data"; {self.MORE} }}'
+        return [group('db', [disk, self.service('sdb', 'depends = [ "data" ];')])]
+
+    def close(self):
+        if self.loop:  # it ends with its last mount
+            sh('losetup', '-d', self.loop, check=False)
+        super().close()
+
+    def mounted(self):
+        """The nodes that have it, by what their agents see."""
+        found = []
+        for n in self.names:
+            for pid in self.tree(n):
+                try:
+                    with open(f'/proc/{pid}/mountinfo', encoding='utf-8') as f:
+                        if f'{self.dir}/data ' in f.read():
+                            found.append(n)
+                            break
+                except OSError:
+                    pass
+        return found
+
+    def within(self, node, script):
+        """Runs a script that sees what the agent of a node sees. Its process, which may go on."""
+        return subprocess.Popen(['nsenter', '-t', str(self.tree(node)[0]), '-m', 'sh', '-c', script],
+                                stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
+
+
+@pytest.mark.slow
+def test_disk(use_cluster):
+    """Goes with its group, also if a shell stands in it; is mounted again when a person unmounts it."""
+    c = use_cluster(Disk())
+    c.up()
+    c.ready('db')
+    owner = c.group('n1', 'db')['current']
+    check(c.mounted() == [owner], f'mounted on {c.mounted()}')
+    c.within(owner, f'echo precious > {c.dir}/data/row; sync').wait()
+    c.within(owner, f'umount {c.dir}/data').wait()
+    c.wait('the loss to be noticed', lambda: c.events('n1', 'resource-lost'))
+    c.wait_group('n1', 'db', current=[owner])
+    check(c.mounted() == [owner], f'mounted again on {c.mounted()}')
+    shell = c.within(owner, f'cd {c.dir}/data; echo; exec sleep 1000')
+    shell.stdout.readline()
+    target = other(c, owner)
+    c.cli('n1', 'group', 'move', 'db', target, '--wait')
+    shell.wait()
+    c.wait('who used it to be named', lambda: any('which still used it' in e['text'] for e in c.events('n1', 'resource-offline')))
+    check(c.mounted() == [target], f'moved, and mounted on {c.mounted()}')
+    read = c.within(target, f'cat {c.dir}/data/row')
+    check(read.communicate()[0] == 'precious\n', 'what was written is not there')
+    c.power_off(target)
+    left = next(n for n in c.names if n != target)
+    c.wait_group(left, 'db', current=[n for n in c.names if n != target])
+    check(len(c.mounted()) == 1, f'after a power cut mounted on {c.mounted()}')
+    check(os.path.exists(c.loop), 'the disk is gone')
+
+
+@pytest.mark.slow
+def test_disk_full(use_cluster):
+    """There is no room left where a service writes: the first line says so on every node, as long as it is so."""
+    c = use_cluster(Disk())
+    c.up()
+    c.ready('db')
+    owner = c.group('n1', 'db')['current']
+
+    def told(node):
+        return '1 of 1 group has a full disk' in c.cli(node, 'status', check=False).stdout.partition('\n')[0]
+    c.within(owner, f'cat /dev/zero >{c.dir}/data/fill 2>/dev/null; sync').wait()
+    c.wait('all nodes to say it', lambda: all(map(told, c.names)), 40)
+    check(f'group db has a full disk on {owner}: no space left on {c.dir}/data' in c.status('n1')['verdict']['reasons'], 'where, and on which disk')
+    c.within(owner, f'rm {c.dir}/data/fill').wait()
+    c.wait('the end of it', lambda: not any(map(told, c.names)), 40)
+    check(c.group('n1', 'db')['current'] == owner, 'it has moved, and its disk with it')
+
+
+@pytest.mark.slow
+def test_disk_mounted_elsewhere(use_cluster):
+    """Mounted on a standby as well: told at once, and nobody takes the group over before it is gone there."""
+    c = use_cluster(Disk())
+    c.up()
+    c.ready('db')
+    owner = c.group('n1', 'db')['current']
+    borrower, free = (n for n in c.names if n != owner)
+    c.within(borrower, f'mkdir -p {c.dir}/peek; mount {c.loop} {c.dir}/peek').wait()
+    c.wait('the event', lambda: any(e['node'] == borrower for e in c.events(free, 'disk-in-use')))
+    told = c.status(free)['verdict']
+    check(told['level'] == 'unprotected' and any(f'umount {c.dir}/peek' in r for r in told['reasons']), f'the status says {told}')
+    check(c.group(free, 'db')['current'] == owner and c.mounted() == [owner], 'the group was stopped for it')
+    moved = c.cli('n1', 'group', 'move', 'db', free, check=False)
+    check(moved.returncode != 0 and 'umount' in moved.stdout + moved.stderr, f'a move says {moved}')
+    c.power_off(owner)
+    c.wait('the group to wait', lambda: (c.group(free, 'db')['blocked'] or {}).get('word') == 'in-use')
+    check(c.mounted() == [], f'on two nodes: {c.mounted()}')
+    c.within(borrower, f'umount {c.dir}/peek').wait()
+    c.wait_group(free, 'db', current=[borrower, free])
+    check(not any('umount' in r for r in c.status(free)['verdict']['reasons']), 'it is still told')
+    # on its own mount point it is unmounted
+    owner = c.group(free, 'db')['current']
+    borrower = free if owner == borrower else borrower
+    c.within(borrower, f'mount {c.loop} {c.dir}/data').wait()
+    c.wait('it to be found', lambda: any(e['node'] == borrower for e in c.events(owner, 'resource-found')))
+    c.wait('it to be unmounted', lambda: c.mounted() == [owner])
+    c.power_off(borrower)  # all nodes have one kernel here, so that it finds its disk in use for ever
+
+
+class Nested(Disk):
+    """One disk mounted within another one; the inner one stands first, and nothing says on what it depends."""
+
+    def make_groups(self, _):
+        super().make_groups(_)
+        sh('truncate', '-s', '16M', f'{self.dir}/inner')
+        sh('mkfs.ext4', '-q', '-F', f'{self.dir}/inner')
+        self.inner = sh('losetup', '-f', '--show', f'{self.dir}/inner').stdout.strip()
+        return [group('db', [f'{{ type = "disk"; name = "log"; device = "{self.inner}"; mount_point = "{self.dir}/data/log"; }}',
+                             f'{{ type = "disk"; name = "data"; device = "{self.loop}"; mount_point = "{self.dir}/data/"; }}'])]
+
+    def close(self):
+        sh('losetup', '-d', self.inner, check=False)
+        super().close()
+
+    def disks(self, node):
+        """The devices that paths lead to on a node, the outer one first."""
+        return self.within(node, f'cd {self.dir}; findmnt -n -o SOURCE -T data; findmnt -n -o SOURCE -T data/log').communicate()[0].split()
+
+
+def test_nested_mounts(use_cluster):
+    """The outer one first, without a word about it; and the inner one is found again when the outer one hides it."""
+    c = use_cluster(Nested())
+    c.up()
+    c.ready('db')
+    owner = c.group('n1', 'db')['current']
+    check(c.disks(owner) == [c.loop, c.inner], f'mounted in the wrong order: {c.disks(owner)}')
+    c.within(owner, f'cd {c.dir}; umount data/log data; mkdir data/log; mount {c.inner} data/log; mount {c.loop} data').wait()
+    target = other(c, owner)
+    c.cli('n1', 'group', 'move', 'db', target, '--wait')
+    check(c.disks(target) == [c.loop, c.inner], f'moved, and mounted in the wrong order: {c.disks(target)}')
+    left = c.within(owner, f'grep {c.dir}/data /proc/self/mountinfo').communicate()[0]
+    check(not left, f'still mounted on {owner}: {left}')
+
+
+class Reserved(Disk):
+    """The same, and the disk refuses what others write: a stand-in for libsgutils2 is the target."""
+    MORE = 'reservation = true;'
+
+    def own_mounts(self, node):
+        """Its programs that speak with the disk do so as a host of their own."""
+        commands = ''
+        for name in ('holdfast-disk', 'fence_holdfast_scsi'):
+            wrapper = f'{self.dir}/{node}/{name}'
+            with open(wrapper, 'w', encoding='ascii') as f:
+                f.write(f'#!/bin/sh\nLD_PRELOAD={self.dir}/target.so SCSI_TARGET={self.dir}/target '
+                        f'SCSI_HOST={self.number(node) - 1} exec {self.dir}/{name} "$@"\n')
+            os.chmod(wrapper, 0o755)
+            commands += f'mount --bind {wrapper} {BIN}/{name}; '
+        return commands
+
+    def up(self, start=True):
+        for name in ('holdfast-disk', 'fence_holdfast_scsi'):
+            shutil.copy(f'{BIN}/{name}', self.dir)
+        sh('gcc', '-std=gnu17', '-O2', '-D_GNU_SOURCE', '-I' + TOP, '-shared', '-fPIC', '-o', f'{self.dir}/target.so',
+           f'{TOP}/tests/e2e/scsi_target.c')
+        return super().up(start)
+
+    def fence(self, node, action, target):
+        """Exit status of the fence agent, run on a node."""
+        agent = self.within(node, f'{BIN}/fence_holdfast_scsi --action={action} --plug={target} --cluster=e2e '
+                                  f'--server-local={node} --devices={self.loop} 2>&1')
+        print(end=agent.communicate()[0] if agent.wait() == 1 else '')
+        return agent.returncode
+
+    def writers(self):
+        """Who can write to the disk, by the word of n1."""
+        return [n for n in self.names if self.fence('n1', 'status', n) == 0]
+
+
+def test_scsi_reservation(use_cluster):
+    """Only the owner can write. Who loses the disk ends its group at once, and says to whom."""
+    c = use_cluster(Reserved())
+    c.up()
+    c.ready('db')
+    owner = c.group('n1', 'db')['current']
+    check(c.writers() == [owner], f'{owner} has the group, and {c.writers()} can write')
+    target = other(c, owner)
+    c.cli('n1', 'group', 'move', 'db', target, '--wait')
+    check(c.writers() == [target], f'{target} has the group, and {c.writers()} can write')
+    check(c.fence(owner, 'off', target) == 0, 'it is not cut off')
+    c.wait('the loss to be noticed', lambda: any(f'{owner} has taken the disk' in e['text'] for e in c.events('n1', 'resource-lost')))
+    # mostly there; elsewhere if it was taken away once more while it was mounted again
+    c.wait('it to be back', lambda: c.writers() == [c.group('n1', 'db')['current']])
+    c.wait_group('n1', 'db')
+    c.cli('n1', 'group', 'stop', 'db', '--wait')
+    check(c.writers() == c.names, 'the reservation outlives the group')
+
+
+class CutOff(Reserved):
+    """Nodes that can only be cut off from the disk, not from power."""
+
+    def __init__(self):
+        super().__init__(extra='takeover = "fence";')
+
+    def make_groups(self, _):
+        groups = super().make_groups(_)
+        self.more += (f'fencing = {{ devices = ( {{ name = "san"; agent = "{BIN}/fence_holdfast_scsi"; cuts = "storage"; '
+                      f'parameters = {{ devices = "{self.loop}"; cluster = "e2e"; }}; }} ); }};\n')
+        return groups
+
+    def more_of_node(self, node):
+        return 'fence = ( { devices = [ "san" ]; } );'
+
+
+@pytest.mark.slow
+def test_disk_owner_cut_off(use_cluster):
+    """Who is cut off from its disk, and whose lease is over, is taken over without power being cut."""
+    c = use_cluster(CutOff())
+    c.up()
+    c.ready('db')
+    owner = c.group('n1', 'db')['current']
+    left = other(c, owner)
+    c.power_off(owner)
+    c.wait_group(left, 'db', current=[n for n in c.names if n != owner])
+    said = [e['text'] for e in c.events(left, 'fence-confirmed')]
+    check(any('the node itself runs on' in t for t in said), f'fencing said: {said}')
+    check(c.mounted() == [c.group(left, 'db')['current']], f'mounted on {c.mounted()}')

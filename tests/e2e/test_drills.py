@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""`holdfast drill` makes a real fault: whatever becomes of who runs it, that fault ends."""
+import json
+import os
+import signal
+import subprocess
+
+import pytest
+
+from lib import BIN, TOP, check, report
+from test_groups import Services, group, script
+
+pytestmark = pytest.mark.netns
+
+
+def begin(c, at, way):
+    return subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(at), 'drill', 'app', '--by', way, '--yes'],
+                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+
+def all_well(c, names):
+    """Everybody takes part, no monitor fails, and the group is online."""
+    seen = [c.status(n) for n in names]
+    return all(s and all(x['status'] == 'Online' for x in s['servers'] if x['name'] in names) and
+               all(m['status'] == 'Normal' for m in s['monitors']) and s['groups'][0]['status'] == 'Online' for s in seen)
+
+
+def mode(c, node):
+    return next(s['mode'] for s in c.status(node)['servers'] if s['name'] == node)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_drill_killed(use_cluster):
+    """Killed at any point, it leaves no node stopped and no monitor failing; likewise if its node loses its power, or the node that it has
+    stopped gets another agent. What a person stops meanwhile stays so."""
+    def monitors(_):
+        return [script('watch', ['/bin/true'], 'target = "sapp"; restarts = 0; failovers = "nodes"; recovery = "app";')]
+    done = []
+    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])], monitors=monitors).up().ready('app'))
+
+    def play(what, way, point, here=False, before=None, after=None, left=None):
+        c.wait(f'all to be well before {what}', lambda: all_well(c, c.names))
+        owner = c.group('n1', 'app')['current']
+        at = owner if here else next(n for n in c.names if n != owner)
+        if before:
+            before()
+        c.order('sapp', 'slow-start')  # until then the drill has not ended
+        p = begin(c, at, way)
+        c.wait(what, lambda: point(owner))
+        if left:
+            left(at, owner)
+        p.kill()
+        p.wait()
+        c.repair('sapp', 'slow-start')
+        if after:
+            after(at, owner)
+        c.wait(f'all to be well after: {what}', lambda: all_well(c, c.names))
+        done.append(what)
+
+    def stopped(owner):
+        return mode(c, owner) == 'stopped'
+
+    def killed(_, owner):
+        c.kill_agent(owner)
+        c.start(owner)
+        c.wait('the next agent', lambda: c.status(owner))
+
+    play('the order', 'server', lambda owner: c.events(owner, 'request-received'))
+    play('a stop that takes its time', 'server', lambda owner: mode(c, owner) == 'stopping',
+         before=lambda: c.order('sapp', 'slow-stop'), after=lambda *_: c.repair('sapp', 'slow-stop'))
+    play('a node that has stopped', 'server', stopped)
+    play('one that stopped itself', 'server', stopped, here=True)
+    play('one whose agent was killed, too', 'server', stopped, left=killed)
+    play('a node that lost its power', 'server', stopped, left=lambda at, _: c.power_off(at), after=lambda at, _: c.boot(at))
+    play('a monitor that fails', 'monitor', lambda owner: c.monitor(owner, 'watch')['status'] != 'Normal' or c.group(owner, 'app')['current'] != owner)
+    owner = c.group('n1', 'app')['current']
+    at = next(n for n in c.names if n != owner)
+    c.order('sapp', 'slow-start')
+    p = begin(c, at, 'server')
+    c.wait('it to have stopped', lambda: stopped(owner))
+    p.send_signal(signal.SIGSTOP)  # it orders no more
+    c.repair('sapp', 'slow-start')
+    c.cli(at, 'server', 'start', owner, '--wait')
+    c.wait('it to be back', lambda: all_well(c, c.names))
+    c.cli(at, 'server', 'stop', owner, '--yes', '--wait')
+    p.kill()
+    p.wait()
+    c.cli(at, 'group', 'move', 'app', '--wait')  # longer than a node needs to come back
+    check(stopped(owner), 'a node that a person has stopped was started')
+    check(not c.doubles(), f'{c.doubles()}')
+    report(f'ended by itself {len(done)} times')
+
+
+def calendar(c, *names):
+    """What holdfast-drill.timer starts, on these nodes. Returns the exit statuses."""
+    program, ends = os.path.join(TOP, 'packaging/holdfast-drill'), []
+    for n in names:
+        env = dict(os.environ, PATH=f'{BIN}:{os.environ["PATH"]}', HOLDFAST_SOCKET=c.socket(n), STATE_DIRECTORY=f'{c.dir}/drills',
+                   NOTIFY=f'{c.dir}/tell')
+        ends.append(subprocess.run([program], env=env, check=False, timeout=240, stderr=subprocess.DEVNULL).returncode)
+    return ends
+
+
+def test_drill_calendar(use_cluster):
+    """Every group moves and comes back, by one of the nodes, and only what is worse than before is told."""
+    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])]).up().ready('app'))
+
+    def told():
+        with open(f'{c.dir}/told', encoding='utf-8') as f:
+            return [json.loads(line)['reasons'][0] for line in f]
+    with open(f'{c.dir}/tell', 'w', encoding='ascii') as f:
+        f.write(f'#!/bin/sh\ncat >> {c.dir}/told\n')
+    os.chmod(f.name, 0o755)
+
+    def well():
+        c.wait('all to be well', lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names))
+    well()
+    home, moves = c.group('n1', 'app')['current'], len(c.told('sapp'))
+    check(calendar(c, *c.names) == [0, 0, 0], 'a drill must succeed')
+    check(c.group('n1', 'app')['current'] == home, 'it must be back')
+    check([what for _, what in c.told('sapp')[moves:]] == ['stop', 'start'] * 2, f'{c.told("sapp")[moves:]}')
+    check(not os.path.exists(f'{c.dir}/told'), 'nothing was to be told')
+    with open(f'{c.dir}/drills/app', encoding='ascii') as f:
+        took = int(f.read().split()[1])
+    # what the nodes have measured, not what a look now and then has seen
+    who = c.status('n1')['view']['coordinator']
+    known = [(f['outage_us'] or 0) // 1000 for f in json.loads(c.cli(who, 'explain', '--list', '--json').stdout)['failovers']]
+    # The two figures are computed at different times and rounded down separately.
+    check(took > 0 and any(abs(took - ms) <= 1 for ms in known), f'{took} ms were kept, of {known}')
+    well()
+    with open(f'{c.dir}/drills/app', 'w', encoding='ascii') as f:
+        f.write('2026-01-01T04:30:00 -9000\n' * 3)  # by which any drill is slow
+    check(sorted(calendar(c, *c.names)) == [0, 0, 1], 'it took longer')
+    check(len(told()) == 1 and 'group app took ' in told()[0], f'{told()}')
+    c.cli('n1', 'cluster', 'suspend', '--wait')
+    check(calendar(c, *c.names) == [0, 0, 0] and len(told()) == 1, 'nothing in maintenance mode')
+    report(told()[0])

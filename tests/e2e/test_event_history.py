@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the cluster tells of its past: the right failover, in its order, by the names of then."""
+import json
+import os
+
+import pytest
+
+from lib import check, never_two, report, sh
+from test_configuration import Configured, with_group
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+
+class Clocked(Configured):
+    """Each node has a wall clock of its own, which can be set, and a boot-time clock that begins anew when it boots."""
+
+    def __init__(self, **kw):
+        super().__init__(extra='kernel_support = "off";', **kw)  # the kernel knows nothing of other boot-time clocks
+        self.shim = f'{self.dir}/clockstep.so'
+        sh('gcc', '-shared', '-fPIC', '-O2', '-D_GNU_SOURCE', '-o', self.shim,
+           os.path.join(os.path.dirname(os.path.abspath(__file__)), 'clockstep.c'), '-ldl')
+        self.boots = dict.fromkeys(self.names, 0)
+
+    def set_clock(self, node, hours):
+        os.makedirs(f'{self.dir}/{node}', exist_ok=True)
+        with open(f'{self.dir}/{node}/step', 'w', encoding='ascii') as f:
+            f.write(str(int(hours * 3600)))
+
+    def spawn(self, name, args, log):
+        if name not in self.names or log != f'{name}.log':
+            return super().spawn(name, args, log)
+        # A later boot has run for a shorter time than the one before.
+        self.boots[name] += 1
+        offset = str(100000 - 10000 * self.boots[name])
+        clock = ['env', f'LD_PRELOAD={self.shim}', f'CLOCKSTEP_FILE={self.dir}/{name}/step']
+        return super().spawn(name, ['unshare', '--time', '--boottime', offset, '--monotonic', offset, '--fork', '--kill-child',
+                                    *clock, *args], log)
+
+    def explain(self, node, *args):
+        return json.loads(self.cli(node, 'explain', *args, '--json').stdout)
+
+
+def in_order(told, owner, heir):
+    """The story of a node that lost its power: what must come in it, in this order, and nothing of another one."""
+    title, steps = told['title'], told['steps']
+    check(title.startswith(f'group web failed over from {owner} to {heir} in '), title)
+    names = [s['event']['name'] for s in steps]
+    needed = ['node-silent', 'proof', 'group-placed', 'group-starting', 'group-online']
+    at = [names.index(n) for n in needed]
+    check(at == sorted(at), f'{needed} are in the order {names}')
+    check(names.count('group-online') == 1 and names.count('group-placed') == 1, f'more than one story: {names}')
+    check(steps[-1]['at_ms'] < 30000, f'it took {steps[-1]["at_ms"]} ms')
+    for n in {s['origin'] for s in steps}:
+        own = [s['event']['boot_us'] for s in steps[1:] if s['origin'] == n]
+        check(own == sorted(own), f'the steps of {n} are not in its own order')
+
+
+def test_timeline_order(use_cluster):
+    """Reboots, wrong clocks and other groups lie between two failovers."""
+    c = Clocked()
+    for n, hours in zip(c.names, (0, 3, -20)):
+        c.set_clock(n, hours)
+    use_cluster(c.up())
+    base = c.config_text('n1')
+    w = c.start_watch()
+    c.wait('replies', lambda: w.replies(w.now() - 200000))
+    since = w.now()
+    first = c.wait_stable()
+    c.power_off(first)
+    second = c.wait_owner([n for n in c.names if n != first])
+    c.wait_group(second, 'web')
+    in_order(c.explain(second, 'web'), first, second)
+    c.boot(first)
+    c.wait_stable()
+    c.wait_channels()
+    c.apply(with_group(base, 'aaa'))  # all groups have other numbers now
+    c.settled(1)
+    c.set_clock(second, -1000)
+    c.wait('the group aaa', lambda: c.group('n1', 'aaa')['status'] == 'Online')
+    c.power_off(second)
+    third = c.wait_owner([n for n in c.names if n != second])
+    c.wait_group(third, 'web')
+    c.boot(second)
+    c.wait_stable()
+    for n in c.names:
+        c.wait(f'{n} to know of it', lambda n=n: f'from {second} to {third}' in c.explain(n, 'web')['title'])
+        in_order(c.explain(n, 'web'), second, third)
+        placed = [e for e in c.events(n, 'group-placed') if e['group'] == 'web']
+        check({e['node'] for e in placed} >= {second, third}, f'{n} tells of other groups: {placed}')
+    c.apply(base, 'n1', '--stop-groups')
+    c.settled(2)
+    for n in c.names:
+        check('aaa' in c.explain(n, 'aaa')['title'], 'a group that has gone has its story')
+        check(not [e for e in c.events(n) if '#' in e['message']], 'an event without a name')
+    r = c.cli('n1', 'explain', 'nope', check=False)
+    check(r.returncode and "there is no group 'nope'" in r.stderr, f'{r.stdout}{r.stderr}')
+    never_two(w, since, w.now())
+    report(f'{first} to {second} to {third}, told alike by all')

@@ -1,0 +1,287 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Agents that are killed, and those that come after them (docs/kernel.md, K16)."""
+import os
+import signal
+import time
+
+import pytest
+
+import lib
+from lib import SETTLE, VIP, check, never_two, other, report, state_of
+from test_hostile import epochs
+from test_kernel import cluster, heir_answers, nothing_lost, ready
+
+pytestmark = pytest.mark.root
+
+RESTART = 2  # seconds until the service manager starts the next one
+
+
+def resumed(c, node):
+    return bool([e for e in c.events(node, 'agent-resumed')])
+
+
+def kill_and_start(c, node, seconds=RESTART):
+    c.kill_agent(node)
+    time.sleep(seconds)
+    c.start(node)
+    c.wait('the next agent to answer', lambda: c.status(node))
+    if not resumed(c, node):
+        why = [e['text'] for e in c.events(node, 'agent-not-resumed')]
+        check(False, f'it did not go on: {why}')
+
+
+def test_killed_owner(use_cluster):
+    """kill -9, a new agent after 2 s: nobody notices."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    before, since = epochs(c), w.now()
+    kill_and_start(c, owner)
+    for n in c.names:
+        if n != owner:
+            c.wait(f'{n} to hear it again', lambda n=n: state_of(c, n, owner) == 'member')
+    time.sleep(SETTLE)
+    check(epochs(c) == before, f'views changed: {before}, {epochs(c)}')
+    check(c.holders() == [owner], 'the group moved')
+    never_two(w, since, w.now())
+    silence = nothing_lost(c, w, since)
+    c.cli(owner, 'group', 'move', 'web', other(c, owner), '--wait')  # it works on as any other
+    c.wait('one owner', lambda: c.holders() == [other(c, owner)])
+    never_two(w, since, w.now())
+    report(f'no reply lost, longest silence {silence:.0f} ms, no view changed')
+
+
+@pytest.mark.slow
+def test_killed_all(use_cluster):
+    """All agents at once: nobody grants any more, so all goes dark; after the start one node serves."""
+    c = use_cluster(cluster().up())
+    _, w = ready(c)
+    since = w.now()
+    for n in c.names:
+        c.kill_agent(n)
+    time.sleep(RESTART)
+    check(not w.answering(w.now() - 300000, w.now()), 'an address is answered without any lease')
+    for n in c.names:
+        c.start(n)
+    owner = c.wait_stable()
+    c.wait('it to answer', lambda: w.answering(w.now() - 200000, w.now()) == [owner])
+    never_two(w, since, w.now())
+    report(f'outage {w.outage_ms(since, w.now()):.0f} ms')
+
+
+@pytest.mark.slow
+def test_killed_coordinator(use_cluster):
+    """The owner loses its power while the coordinator's agent is dead: its successor takes the failover up."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    if owner == c.names[0]:  # the lowest node is the coordinator
+        c.cli(owner, 'group', 'move', 'web', c.names[1], '--wait')
+        owner = c.names[1]
+        c.wait('it to answer', lambda: w.answering(w.now() - 200000, w.now()) == [owner])
+    since = w.now()
+    c.kill_agent(c.names[0])
+    c.power_off(owner)
+    time.sleep(RESTART)
+    c.start(c.names[0])
+    heir = heir_answers(c, w, owner)
+    check(resumed(c, c.names[0]), 'it did not go on')
+    never_two(w, since, w.now())
+    report(f'{heir} answers, outage {w.outage_ms(since, w.now()):.0f} ms')
+
+
+def starts(c):
+    """Processes of start programs that have not ended."""
+    return lib.sh('pgrep', '-f', f'{c.dir}/.* start$', check=False).stdout.split()
+
+
+@pytest.mark.slow
+def test_killed_with_programs(use_cluster):
+    """What it had started runs on, is not started again, and can be stopped by its successor."""
+    c = cluster()
+    c.make_service()
+    hosts = ', '.join(f'"{n}"' for n in c.names)
+    c.groups = f'''( {{ name = "web"; nodes = [ {hosts} ]; accept_split_brain_risk = true;
+  resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }}, {c.service("app", depends="fip1")} ); }} )'''
+    use_cluster(c.up())
+    owner, w = ready(c)
+    c.wait('the program to run', lambda: c.running('app') == [owner])
+    log, since = c.told('app'), w.now()
+    kill_and_start(c, owner)
+    for n in c.names:
+        if n != owner:
+            c.wait(f'{n} to hear it again', lambda n=n: state_of(c, n, owner) == 'member')
+    time.sleep(SETTLE)
+    check(c.told('app') == log, f'it was touched: {c.told("app")}')
+    silence = nothing_lost(c, w, since)
+    heir = other(c, owner)
+    c.cli(owner, 'group', 'move', 'web', heir, '--wait')
+    check(c.running('app') == [heir], 'it cannot be stopped any more')
+    check(not c.doubles(), 'it ran twice')
+    report(f'no reply lost, longest silence {silence:.0f} ms, the program was not touched')
+
+
+@pytest.mark.slow
+def test_killed_in_a_start(use_cluster):
+    """Only the agent dies, as systemd has it, while a start program runs: that program ends too, and cannot go on when
+    the group has long been elsewhere."""
+    c = cluster()
+    c.make_service()
+    hosts = ', '.join(f'"{n}"' for n in c.names)
+    c.groups = f'''( {{ name = "web"; nodes = [ {hosts} ]; accept_split_brain_risk = true;
+  resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }}, {c.service("app", depends="fip1")} ); }} )'''
+    use_cluster(c.up())
+    owner, _ = ready(c)
+    c.wait('the program to run', lambda: c.running('app') == [owner])
+    heir = other(c, owner)
+    slow = f'{c.dir}/app.bad-slow-start'
+    open(slow, 'w', encoding='ascii').close()
+    c.cli(owner, 'group', 'move', 'web', heir)
+    c.wait('it to be started there', lambda: c.told('app')[-1] == (heir, 'start'))
+    os.kill(c.agents[heir].pid, signal.SIGKILL)
+    c.agents[heir].wait()
+    c.wait('its start to end', lambda: not starts(c))
+    os.unlink(slow)
+    c.start(heir)
+    c.wait('the program to run once', lambda: len(c.running('app')) == 1)
+    check(not c.doubles(), 'it ran twice')
+    report(f'runs on {c.running("app")[0]}')
+
+
+@pytest.mark.slow
+def test_killed_with_ocf(use_cluster):
+    """Its successor asks the resource agent: what runs is left alone, what has ended meanwhile is started again."""
+    c = cluster()
+    state = f'{c.dir}/dummy.state'
+    hosts = ', '.join(f'"{n}"' for n in c.names)
+    c.groups = f'''( {{ name = "web"; nodes = [ {hosts} ]; accept_split_brain_risk = true;
+  resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }},
+    {{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; depends = [ "fip1" ]; start_retries = 1; parameters = {{ state = "{state}"; }}; }} ); }} )'''
+    use_cluster(c.up())
+    owner, _ = ready(c)
+    c.wait('it to run', lambda: c.group(owner, 'web')['status'] == 'Online')  # touch(1) makes the file, then sets its time
+    born = os.stat(state).st_mtime_ns
+    kill_and_start(c, owner)
+    time.sleep(SETTLE)
+    check(os.stat(state).st_mtime_ns == born, 'it was started again')
+    c.kill_agent(owner)
+    os.unlink(state)
+    c.start(owner)
+    c.wait('it to run again', lambda: os.path.exists(state))
+    check(c.events(owner, 'resource-lost'), 'nobody says that it was lost')
+    check(c.holders() == [owner], 'the group moved')
+
+
+def starts_cold(c, w, node, why):
+    """The next agent stops what the killed one left; one node serves again, and never two."""
+    since = w.now()
+    c.start(node)
+    c.wait('the next agent to answer', lambda: c.status(node))
+    c.wait('it to say why', lambda: any(why in e['text'] for e in c.events(node, 'agent-not-resumed')))
+    owner = c.wait_stable()
+    c.wait('one to answer', lambda: w.answering(w.now() - 200000, w.now()) == [owner])
+    never_two(w, since, w.now())
+
+
+@pytest.mark.slow
+def test_killed_in_a_decision(use_cluster):
+    """Memory that was being changed is not gone on with."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    c.kill_agent(owner)
+    with open(f'{c.dir}/{owner}/run/memory', 'r+b') as f:
+        f.seek(lib.LOCKED)
+        f.write(b'\1')
+    starts_cold(c, w, owner, 'in the middle of a decision')
+
+
+@pytest.mark.slow
+def test_killed_again_and_again(use_cluster):
+    """Three successors go on; the fourth takes the state for what kills them."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    before = epochs(c)
+    for _ in range(3):
+        kill_and_start(c, owner, 0.3)
+        c.wait('it to be heard again', lambda: state_of(c, other(c, owner), owner) == 'member')
+    check(epochs(c) == before, 'views changed')
+    c.kill_agent(owner)
+    starts_cold(c, w, owner, 'several times')
+
+
+@pytest.mark.slow
+def test_stays_stopped(use_cluster):
+    """A node that is stopped for maintenance stays so when its agent is killed or upgraded, until it is told to start, or
+    somebody starts holdfastd anew."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    since, programs = w.now(), os.environ.get('NEXT', lib.BIN)
+    c.cli(other(c, owner), 'server', 'stop', owner, '--yes', '--wait')
+    heir = c.wait_owner([n for n in c.names if n != owner])
+
+    def still(what, n):
+        c.wait('the next agent to answer', lambda: c.status(owner))
+        c.wait('the next agent to say so', lambda: len([e for e in c.events(owner, 'agent-started') if 'stays stopped' in e['text']]) == n)
+        time.sleep(SETTLE)
+        for at in c.names:
+            check(state_of(c, at, owner) in ('left', 'self'), f'{what}: {at} says that it is {state_of(c, at, owner)}')
+        check(c.holders() == [heir], f'{what}: {c.holders()}')
+
+    c.kill_agent(owner)
+    c.start(owner)
+    still('killed', 1)
+    order = c.spawn(owner, [f'{programs}/holdfastd', '--hand-over', '--config', f'{c.dir}/{owner}/conf'], 'hand-over.log')
+    c.agents[owner].wait()
+    c.start(owner, programs)
+    check(order.wait() == 0, 'the upgrade says that it has failed')
+    still('upgraded', 2)
+    c.cli(heir, 'server', 'start', owner, '--wait')
+    c.wait('it to be a member', lambda: state_of(c, heir, owner) == 'member')
+    c.cli(heir, 'server', 'stop', owner, '--yes', '--wait')
+    c.signal(owner, signal.SIGTERM, tree=False)  # systemctl restart holdfast
+    c.agents[owner].wait()
+    c.start(owner)
+    c.wait('it to answer', lambda: c.status(owner))
+    c.wait('it to be a member again', lambda: state_of(c, heir, owner) == 'member')
+    c.cli(heir, 'cluster', 'stop', '--yes', '--wait')
+    for n in c.names:
+        c.kill_agent(n)
+        c.start(n)
+    for n in c.names:
+        c.wait(f'{n} to answer', lambda n=n: c.status(n))
+    time.sleep(SETTLE)
+    check(c.holders() == [], f'the cluster was stopped: {c.holders()}')
+    c.cli(heir, 'cluster', 'start', '--wait')
+    c.wait_stable()
+    never_two(w, since, w.now())
+
+
+def test_hot_restart(use_cluster):
+    """Another version of the agent takes over, with a client at the address. NEXT: its programs; else it is the same one."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    before, since = epochs(c), w.now()
+    programs, conf = os.environ.get('NEXT', lib.BIN), f'{c.dir}/{owner}/conf'
+    with open(conf, encoding='utf-8') as f:
+        text = f.read()
+    with open(conf, 'w', encoding='utf-8') as f:  # edited, and not in force: who reads it begins anew
+        f.write(text.replace('10.90.0.200/24', '10.90.0.201/24'))
+    edited = c.run_in(owner, f'{programs}/holdfastd', '--hand-over', '--config', conf, check=False)
+    check(edited.returncode == 75 and 'is not in force yet' in edited.stderr + edited.stdout, f'{edited}')
+    with open(conf, 'w', encoding='utf-8') as f:
+        f.write(text)
+    order = c.spawn(owner, [f'{programs}/holdfastd', '--hand-over', '--config', f'{c.dir}/{owner}/conf'], 'hand-over.log')
+    c.agents[owner].wait()
+    c.start(owner, programs)
+    status = order.wait()
+    with open(f'{c.dir}/hand-over.log', encoding='utf-8') as f:
+        said = f.read()
+    check(status == 0 and 'has taken over' in said, f'{status}: {said}')
+    texts = [e['text'] for e in c.events(owner, 'agent-resumed')]
+    check(len(texts) == 1 and texts[0].startswith('replaced by'), f'{texts}')
+    time.sleep(SETTLE)
+    check(epochs(c) == before, f'views changed: {before}, {epochs(c)}')
+    check(c.holders() == [owner], 'the group moved')
+    never_two(w, since, w.now())
+    silence = nothing_lost(c, w, since)
+    c.cli(owner, 'group', 'move', 'web', other(c, owner), '--wait')
+    c.wait('one owner', lambda: c.holders() == [other(c, owner)])
+    report(f'no reply lost, longest silence {silence:.0f} ms, no view changed')

@@ -1,0 +1,104 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Units that the kernel cuts off with the lease (docs/kernel.md, K18), with a program that plays systemd."""
+import contextlib
+import os
+import signal
+import subprocess
+import time
+
+import pytest
+
+from lib import Skipped, build_helper, check, report, sh
+from test_volumes import Volumes, ready
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+PORT = 7778
+ASK = r"""import socket, sys
+s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+s.settimeout(float(sys.argv[3]))
+try:
+    s.connect((sys.argv[1], int(sys.argv[2])))
+    s.send(b'who')
+    print(s.recv(64).split(b'\0')[0].decode())
+except OSError:
+    pass
+"""
+
+
+class Isolated(Volumes):
+    """With a service on each node that answers by any address. Nothing could reset a node."""
+
+    def __init__(self, **kw):
+        super().__init__(agent='watchdog = { device = "/dev/none"; timeout = "60s"; };', **kw)
+        self.units = {}
+        self.bpf = f'{self.dir}/bpf'
+        os.makedirs(self.bpf)
+        try:
+            os.mkdir(f'{self.cgroups()[0]}/{self.ns("try")}')
+            os.rmdir(f'{self.cgroups()[0]}/{self.ns("try")}')
+        except OSError as error:
+            raise Skipped(f'there are no cgroups here: {error}') from error
+        if sh('mount', '-t', 'bpf', 'bpf', self.bpf, check=False).returncode:
+            raise Skipped('there are no BPF file systems here')
+
+    def own_mounts(self, node):
+        if node in self.witnesses:
+            return ''
+        bus, folder = f'{self.dir}/{node}/bus', f'{self.dir}/{node}/systemd'
+        if node not in self.units:
+            os.makedirs(f'{folder}/system')
+            args = [build_helper('units', '-lsystemd', '-lbpf'), bus, f'{self.cgroups()[0]}/{self.ns(node)}', self.bpf, folder, self.probe, 'respond', node, str(PORT)]
+            # not by `ip netns exec`, which hides the cgroups
+            self.units[node] = self.spawn_here(['nsenter', f'--net=/run/netns/{self.ns(node)}', *args], f'{node}.units')
+            self.wait('its socket', lambda: os.path.exists(bus))
+        return f'mkdir -p /run/systemd; mount --bind {folder} /run/systemd; mount --bind {self.bpf} /sys/fs/bpf; export DBUS_SYSTEM_BUS_ADDRESS=unix:path={bus}; {super().own_mounts(node)}'
+
+    def close(self):
+        for process in self.units.values():
+            process.send_signal(signal.SIGTERM)  # so that it ends its service
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                process.wait(5)
+        if self.units:
+            sh('umount', self.bpf, check=False)
+        self.units = {}
+        super().close()
+
+    def said(self, node):
+        """What became of the service there, in order."""
+        with open(f'{self.dir}/{node}.units', encoding='utf-8') as f:
+            return f.read().split()
+
+    def asks(self, node, seconds=20):
+        """Who answers at the own address of that node, which no lease is about."""
+        return self.run_in('c', 'python3', '-c', ASK, self.address(node, 0), str(PORT), str(seconds)).stdout.strip()
+
+
+def test_isolated_units(use_cluster):
+    """An agent hangs, nothing can stop its service, and nobody waits for that: it reaches nobody, and stops before anything else when the agent goes on."""
+    group = '( { name = "app"; nodes = [ "n1", "n2" ]; resources = ( %s { type = "systemd"; name = "service"; unit = "app.service"; isolate_on_quorum_loss = true; } ); } )'
+    # from the beginning: what was granted before a change is waited for as it was granted
+    c = use_cluster(Isolated(extra='stall_timeout = "1s";', groups=group % ''))
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
+    c.groups = group % '{ type = "volume"; name = "disk"; volume = "db"; },'
+    with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n1'))
+    c.cli('n1', 'config', 'apply', f'{c.dir}/new.conf', '--yes', '--stop-groups')
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    owner = c.wait_group('n3', 'app')['current']
+    heir = 'n2' if owner == 'n1' else 'n1'
+    c.wait('it to serve', lambda: c.asks(owner) == owner)
+    c.freeze(owner)
+    since = time.monotonic()
+    c.wait_group('n3', 'app', current=[heir])
+    took = time.monotonic() - since
+    c.wait('the other one to serve', lambda: c.asks(heir) == heir)
+    check(c.said(owner)[-1] == 'started', f'it has stopped, so this tries nothing: {c.said(owner)}')
+    check(c.asks(owner, 0.5) == '', 'two answer')
+    c.thaw(owner)
+    c.wait_members('n3', c.names)
+    c.wait('its groups to be stopped', lambda: c.said(owner)[-1] == 'stopped')
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    check(c.said(heir)[-1] == 'started', f'the new one was disturbed: {c.said(heir)}')
+    report(f'taken over in {took:.1f} s from {owner}, whose service went on and reached nobody')

@@ -1,0 +1,242 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""`holdfast setup` and `holdfast join` on fresh machines, each with its own /etc, /run and host name. systemd is a script that tells
+the test to start the agent. The client is the gateway."""
+import contextlib
+import os
+import re
+
+import pytest
+
+import execs
+from lib import BIN, check, report, sh
+from test_arbiter import Fresh
+
+pytestmark = pytest.mark.root
+
+COMMAND = re.compile(r'holdfast join (\S+)\s+It asks for this code: (\S+)')
+
+
+def arguments():
+    """Of all programs, as any user sees them."""
+    for pid in filter(str.isdigit, os.listdir('/proc')):
+        with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
+            yield f.read()
+
+
+def uid(pid):
+    with open(f'/proc/{pid}/status', encoding='ascii') as f:
+        return int(re.search(r'Uid:	(\d+)', f.read()).group(1))
+
+
+def memory(pid):
+    """What who takes a process over finds in it."""
+    with open(f'/proc/{pid}/maps', encoding='ascii') as maps, open(f'/proc/{pid}/mem', 'rb', 0) as mem:
+        for line in maps:
+            start, end = (int(n, 16) for n in line.split()[0].split('-'))
+            if ' rw' in line:
+                mem.seek(start)
+                yield mem.read(end - start)
+
+
+class Machines(Fresh):
+    code = None
+
+    def __init__(self, nodes=2, **kw):
+        super().__init__(nodes=nodes, **kw)
+        self.env['INVOCATION_ID'] = 'test'  # as systemd has it, which starts again who was killed
+        os.mkdir(f'{self.dir}/bin')
+        with open(f'{self.dir}/bin/systemctl', 'w', encoding='ascii') as f:
+            f.write(f'#!/bin/sh\n: > {self.dir}/$(hostname).starts\n')
+        os.chmod(f'{self.dir}/bin/systemctl', 0o755)
+        self.env['PATH'] = f'{self.dir}/bin:{BIN}:{self.env["PATH"]}'
+
+    def make_host(self, name):
+        super().make_host(name)
+        if name in self.names:
+            os.makedirs(f'{self.dir}/{name}.root/run/systemd/system')
+            self.run_in(name, 'ip', 'route', 'add', 'default', 'via', '10.0.0.254')
+
+    def begin(self, node, *command, stdin='/dev/null'):
+        """A command that runs beside the test; what it says is in said()."""
+        log = f'{node}.{command[0]}'
+        open(f'{self.dir}/{log}', 'w', encoding='ascii').close()
+        return self.spawn(node, ['nsenter', '-t', str(self.responders[node].pid), '-m', '-u', f'{BIN}/holdfast', *command], log, stdin)
+
+    def begin_join(self, node, address, code):
+        """As a person types it: the code is asked for."""
+        self.code = code.encode()
+        execs.secrets[self.code] = 'the code of a machine that joins'
+        with open(f'{self.dir}/code', 'w', encoding='ascii') as f:
+            f.write(code)
+        return self.begin(node, 'join', address, '--yes', stdin=f.name)
+
+    def said(self, node, command):
+        with open(f'{self.dir}/{node}.{command}', encoding='utf-8') as f:
+            return f.read()
+
+    def command(self, but=(), of='setup'):
+        """What a command on n1 says is to be run: address and code."""
+        return self.wait('a code', lambda: [m.groups() for m in COMMAND.finditer(self.said('n1', of)) if m.groups() not in but])[-1]
+
+    def lose(self, node):
+        """Its machine is thrown away; one that has never seen Holdfast has its name and addresses."""
+        self.kill_agent(node)
+        del self.agents[node]
+        self.on(node, 'holdfastd', '--cleanup', check=False)
+        sh('sh', '-c', f'rm -rf {self.dir}/{node}.starts {self.dir}/{node}.root/etc/holdfast/* {self.dir}/{node}.root/var/* {self.dir}/{node}.root/run/holdfast')
+
+    def ended(self, process, what):
+        """Starts the agents that systemd was told to start, until the command has ended. Meanwhile a local user looks for the code."""
+        def done():
+            check(not [a for a in arguments() if self.code and self.code in a], 'every local user can read the code')
+            for n in [n for n, agent in self.agents.items() if agent.poll() == -9]:
+                del self.agents[n]
+            for n in self.names:
+                if os.path.exists(f'{self.dir}/{n}.starts') and n not in self.agents:
+                    self.agents[n] = self.spawn(n, ['nsenter', '-t', str(self.responders[n].pid), '-m', '-u', f'{BIN}/holdfastd'], f'{n}.log')
+            return process.poll() is not None
+        self.wait(f'{what} to end', done, 150)
+        return process.returncode
+
+    def join(self, node, address, code):
+        """The exit status, and what it said."""
+        code = self.ended(self.begin_join(node, address, code), 'join')
+        return code, self.said(node, 'join')
+
+    def knock(self, node, address):
+        """A stranger, who has no code; the process of n1 that speaks to him."""
+        self.spawn(node, ['bash', '-c', f'exec 3<>/dev/tcp/{address}; exec sleep 60'], f'{node}.knock')
+
+        def strangers():
+            for pid in filter(str.isdigit, os.listdir('/proc')):
+                with contextlib.suppress(OSError):
+                    if os.readlink(f'/proc/{pid}/exe').endswith('/holdfast-setup') and os.stat(f'/proc/{pid}/ns/net').st_ino == home and uid(pid) == 65534:
+                        yield pid
+
+        home = os.stat(f'/proc/{self.responders["n1"].pid}/ns/net').st_ino
+        return self.wait('somebody to speak to a stranger', lambda: list(strangers()))[0]
+
+    def untouched(self):
+        return not [n for n in self.names for f in ('key', 'holdfast.conf') if os.path.exists(f'{self.dir}/{n}.root/etc/holdfast/{f}')]
+
+
+def test_setup_and_join(use_cluster):
+    """Two commands: a cluster of two nodes and two networks, with a floating IP that clients reach."""
+    c = use_cluster(Machines(links=2))
+    c.make_net()
+    setup = c.begin('n1', 'setup', '--yes')
+    address, code = c.command()
+    check(address == '10.0.0.1', address)
+    joined = c.begin_join('n2', address, code)
+    check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup') + c.said('n2', 'join'))
+    for n in c.names:
+        told = c.on(n, f'{BIN}/holdfast', 'status').stdout
+        check(told.startswith('healthy: all groups are online'), told)
+        check('for full protection: ' in told and 'network' not in told, told)
+    with open(f'{c.dir}/n2.root/etc/holdfast/holdfast.conf', encoding='utf-8') as f:
+        text = f.read()
+    check('"10.0.0.2", "10.1.0.2"' in text and 'arbiter = "10.0.0.254"; detection_time = "240ms"' in text, text)
+    vip = re.search(r'type = "fip".*address = "([0-9.]+)/24"', text).group(1)
+    c.run_in('c', 'ping', '-c', '1', '-W', '5', vip)
+    again = c.join('n2', address, code)
+    check(again[0] == 1 and 'is in a cluster already' in again[1], again)
+    report(f'clients reach {vip}')
+
+
+@pytest.mark.slow
+def test_setup_refusals(use_cluster):
+    """Whatever is wrong with a join, both sides say what to do, nothing is written, and the next code works."""
+    c = use_cluster(Machines())
+    c.make_net()
+    none = c.join('n2', '10.0.0.1', 'k7qm-x2vd-9ahr')
+    check(none[0] == 1 and 'nobody waits for other nodes' in none[1], none)
+    mistyped = c.join('n2', '10.0.0.1', 'k7qm-x2vd')
+    check('is not a code' in mistyped[1], mistyped)
+    setup = c.begin('n1', 'setup', '--yes', '--cluster', 'front', '--ip', '10.0.0.100/24')
+    first = c.command()
+    wrong = c.join('n2', '10.0.0.1', 'k7qm-x2vd-9ahr')
+    check(wrong[0] == 1 and 'does not know this code' in wrong[1] and setup.poll() is None, wrong)
+    c.on('n2', 'hostname', 'n1')
+    taken = c.join('n2', *first)
+    check(taken[0] == 1 and 'there is a node n1 already' in taken[1] and 'hostnamectl' in c.said('n1', 'setup'), taken)
+    c.on('n2', 'hostname', 'n2')
+    second = c.command(but=[first])
+    used = c.join('n2', *first)
+    check(used[0] == 1 and 'does not know this code' in used[1], used)
+    sh('ip', 'netns', 'exec', c.ns('n2'), 'nft', 'add table inet f; add chain inet f in { type filter hook input priority 0; }; '
+       'add rule inet f in udp dport 7410 drop')
+    blocked = c.join('n2', *second)
+    check(blocked[0] == 1 and 'Let UDP port 7410 pass' in blocked[1], blocked)
+    check(c.ended(setup, 'setup') == 1 and 'Let UDP port 7410 pass' in c.said('n1', 'setup'), c.said('n1', 'setup'))
+    check(c.untouched() and not c.agents, 'something was written')
+    c.run_in('n2', 'nft', 'delete', 'table', 'inet', 'f')
+    setup = c.begin('n1', 'setup', '--yes', '--cluster', 'front', '--ip', '10.0.0.100/24')
+    joined = c.begin_join('n2', *c.command())
+    check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup') + c.said('n2', 'join'))
+
+
+@pytest.mark.slow
+def test_node_replaced(use_cluster):
+    """A node is lost for good. A new machine takes its place by two commands; the service goes on, and can move there."""
+    c = use_cluster(Machines())
+    c.make_net()
+    setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')
+    joined = c.begin_join('n2', *c.command())
+    check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup') + c.said('n2', 'join'))
+    there = c.begin('n1', 'node', 'replace', 'n2')
+    check(there.wait() == 1 and 'n2 is still there' in c.said('n1', 'node'), (there.returncode, c.said('n1', 'node')))
+    c.lose('n2')
+    c.wait('n2 to be missed', lambda: '"state": "silent"' in c.on('n1', f'{BIN}/holdfast', 'status', '--json', check=False).stdout.replace('":"', '": "'))
+    replace = c.begin('n1', 'node', 'replace', 'n2')
+    first = c.command(of='node')
+    c.on('n2', 'hostname', 'n3')
+    named = c.join('n2', *first)
+    check(named[0] == 1 and 'Name it as the old one: hostnamectl set-hostname n2' in named[1], named)
+    c.on('n2', 'hostname', 'n2')
+    joined = c.begin_join('n2', *c.command(but=[first], of='node'))
+    check(c.ended(replace, 'replace') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'node') + c.said('n2', 'join'))
+    check(c.has('n1') and not c.has('n2'), 'the service was touched')
+    c.on('n1', f'{BIN}/holdfast', 'group', 'move', 'main', 'n2', '--wait')
+    check(c.has('n2') and not c.has('n1'), 'it does not run on the new machine')
+
+
+@pytest.mark.slow
+def test_cluster_grown(use_cluster):
+    """One more machine by two commands, in a cluster of two with an arbiter; the service goes on, and can move there. Then it is removed, and joins again."""
+    c = use_cluster(Machines(nodes=3))
+    c.make_net()
+    setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')
+    joined = c.begin_join('n2', *c.command())
+    check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup') + c.said('n2', 'join'))
+    volume = ('volume', 'create', 'db', '8M', '--volume-group', 'vg0')
+    create = c.begin('n1', *volume)
+    check(create.wait() == 1 and 'holdfast node add' in c.said('n1', 'volume'), c.said('n1', 'volume'))
+    add = c.begin('n1', 'node', 'add')
+    first = c.command(of='node')
+    with open(f'{c.dir}/n1.root/etc/holdfast/key', 'rb') as f:
+        key = f.read().split()[-1]
+    check(not [m for m in memory(c.knock('n3', first[0])) if key in m], 'whoever speaks to strangers knows the key of the cluster')
+    c.on('n3', 'hostname', 'n2')
+    named = c.join('n3', *first)
+    check(named[0] == 1 and 'there is a node n2 already' in named[1], named)
+    c.on('n3', 'hostname', 'n3')
+    joined = c.begin_join('n3', *c.command(but=[first], of='node'))
+    check(c.ended(add, 'node add') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'node') + c.said('n3', 'join'))
+    check(c.has('n1') and not c.has('n2') and not c.has('n3'), 'the service was touched')
+    c.on('n1', f'{BIN}/holdfast', 'group', 'move', 'main', 'n3', '--wait')
+    check(c.has('n3') and not c.has('n1'), 'it does not run on the new machine')
+    remove = c.begin('n1', 'node', 'remove', 'n3', '--yes')
+    check(c.ended(remove, 'node remove') == 0 and 'n3 was removed' in c.said('n1', 'node'), c.said('n1', 'node'))
+    c.wait('n3 to end', lambda: c.agents['n3'].poll() == 78)
+    check(c.has('n1') != c.has('n2') and not c.has('n3'), 'the service does not run on one of the two')
+    last = c.begin('n1', 'node', 'remove', 'n2', '--yes')
+    check(last.wait() == 1 and 'only one node would be left' in c.said('n1', 'node'), c.said('n1', 'node'))
+    del c.agents['n3']
+    os.unlink(f'{c.dir}/n3.starts')
+    add = c.begin('n1', 'node', 'add')
+    joined = c.begin_join('n3', *c.command(of='node'))
+    check(c.ended(add, 'node add') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'node') + c.said('n3', 'join'))
+    c.on('n1', f'{BIN}/holdfast', 'group', 'move', 'main', 'n3', '--wait')
+    create = c.begin('n1', *volume)
+    check(c.ended(create, 'volume create') == 0, c.said('n1', 'volume'))
+    check(c.has('n3'), 'the service was touched')

@@ -1,0 +1,210 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A floating IP loses its link, its interface or its subnet, and has it back. Heartbeats have a link of their own."""
+import time
+
+import pytest
+
+from lib import VIP, VIP6, Cluster, check, never_two, report, sh
+from test_hostile import watched
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+GAP_MS = 60  # that a client may notice where the address need not move
+
+
+def cluster(nodes='[ "n1", "n2", "n3" ]', patience='300ms'):
+    c = Cluster(links=2)
+    c.heartbeat = [1]
+    c.groups = f'''( {{ name = "web"; nodes = {nodes};
+  resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; link_timeout = "{patience}"; }},
+    {{ type = "fip"; name = "fip2"; address = "{VIP6}/64"; check = "100ms"; link_timeout = "{patience}"; }} ); }} )'''
+    return c
+
+
+def ready(c):
+    """Returns the owner and the watch, once all is well."""
+    c.wait_group('n1', 'web')
+    for n in c.names:
+        c.wait_members(n, c.names)
+    return c.wait_owner(), watched(c)
+
+
+def ports(c, nodes, state):
+    """The switch of the clients, not that of the heartbeats."""
+    for n in nodes:
+        sh('ip', '-n', c.ns('sw'), 'link', 'set', f'p{n}-0', state)
+
+
+def shell(c, node, text):
+    c.run_in(node, 'sh', '-ec', text)
+
+
+def own(c, node, interface='eth0'):
+    """Commands that give the node its own addresses."""
+    return (f'ip addr add {c.address(node, 0)}/24 dev {interface}; '
+            f'ip -6 addr add fd90::{c.number(node)}/64 dev {interface} nodad')
+
+
+def answered(c, w, since, what):
+    """Milliseconds until a client had an answer."""
+    first = c.wait(what, lambda: [t for t, who in w.replies(since) if who[0] != '='])[0]
+    return (first - since) / 1000
+
+
+def unharmed(c, w, since):
+    """Nothing counts as failed, and no two nodes had the address."""
+    for n in c.names:
+        group = c.group(n, 'web')
+        check(not group['failed_on'] and not group['failovers'], f'{n} counts a failure: {group}')
+    never_two(w, since, w.now())
+
+
+def stayed(c, w, since, owner):
+    """Clients noticed next to nothing."""
+    check(c.holders() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
+    unharmed(c, w, since)
+    gap = w.outage_ms(since, w.now())
+    check(gap < GAP_MS, f'no answer for {gap} ms')
+    return gap
+
+
+@pytest.mark.serial
+def test_switch_outage(use_cluster):
+    """All nodes lose the link of the clients: the group stays, and is back with the first link, wherever that is."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    since = w.now()
+    ports(c, c.names, 'down')
+    time.sleep(3)
+    verdict = c.status(owner)['verdict']
+    check(verdict['level'] == 'down' and 'cannot be reached' in str(verdict['reasons']), f'{verdict}')
+    check(c.holders() == [owner], 'no node is better')
+    up = w.now()
+    ports(c, [owner], 'up')
+    same = answered(c, w, up, 'the owner to answer')
+    ports(c, [owner], 'down')
+    time.sleep(1)
+    up = w.now()
+    heir = next(n for n in c.names if n != owner)
+    ports(c, [heir], 'up')
+    other = answered(c, w, up, 'the only node with a link to answer')
+    check(c.wait_owner() == heir, 'it goes to the link')
+    check(same < 1000 and other < 1000, f'{same} ms, and {other} ms on another node')
+    ports(c, [n for n in c.names if n != heir], 'up')
+    c.wait('all to be well', lambda: c.status(owner)['verdict']['level'] == 'healthy')
+    unharmed(c, w, since)
+    report(f'back {same:.0f} ms after its own link, {other:.0f} ms after another one')
+
+
+@pytest.mark.serial
+def test_flapping_port(use_cluster):
+    """Short losses of the link move nothing; a long one does, and nobody has failed."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    since = w.now()
+    for _ in range(3):
+        ports(c, [owner], 'down')
+        time.sleep(0.15)
+        ports(c, [owner], 'up')
+        time.sleep(0.3)
+    check(c.holders() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
+    ports(c, [owner], 'down')
+    cut = w.now()
+    c.wait('another node to have it', lambda: c.holders() not in ([], [owner]))
+    took = answered(c, w, cut, 'an answer')
+    unharmed(c, w, since)
+    report(f'stayed for 150 ms, moved {took:.0f} ms after a real loss')
+
+
+@pytest.mark.serial
+def test_interface_recreated(use_cluster):
+    """The interface is deleted and made again: on the owner at once, then on all nodes, one of which has it back."""
+    c = use_cluster(cluster(patience='3s').up())
+    owner, w = ready(c)
+    since = w.now()
+
+    def remove(node):
+        c.run_in(node, 'ip', 'link', 'del', 'eth0')
+
+    def make(node):
+        sh('ip', '-n', c.ns('sw'), 'link', 'add', f'p{node}-0', 'type', 'veth', 'peer', 'name', 'eth0',
+           'address', c.macs[node], 'netns', c.ns(node))
+        shell(c, node, f'ip link set eth0 up; {own(c, node)}')
+        sh('ip', '-n', c.ns('sw'), 'link', 'set', f'p{node}-0', 'master', 'br0', 'up')
+    remove(owner)
+    up = w.now()
+    make(owner)
+    answered(c, w, up, 'the new interface to answer')
+    check(c.wait_owner() == owner and not c.events(owner, 'group-stopping'), 'the group moved')
+    for n in c.names:
+        remove(n)
+    c.wait('all to know it', lambda: len(c.group(owner, 'web')['obstacles']) == 3)
+    heir = next(n for n in c.names if n != owner)
+    up = w.now()
+    make(heir)
+    took = answered(c, w, up, 'the only interface to answer')
+    check(took < 1000, f'{took} ms')
+    check(c.wait_owner() == heir, 'it goes to the interface')
+    unharmed(c, w, since)
+    report(f'answered {took:.0f} ms after an interface was there')
+
+
+@pytest.mark.serial
+def test_interface_moved_into_bridge(use_cluster):
+    """The interface becomes a port of a bridge, and the node's addresses move to that: so does the floating IP."""
+    c = use_cluster(cluster(nodes='[ "n1" ]').up())
+    owner, w = ready(c)
+    since = w.now()
+    shell(c, owner, 'ip link add br9 type bridge; ip link set br9 up; ip link set eth0 master br9; '
+                    f'ip addr flush dev eth0; {own(c, owner, "br9")}')
+    up = w.now()
+    took = answered(c, w, up, 'the bridge to answer')
+    where = c.run_in(owner, 'ip', '-o', 'addr', 'show').stdout
+
+    def on(interface):
+        return [ip for ip in (VIP, VIP6) if [line for line in where.splitlines() if f' {ip}/' in line and f' {interface} ' in line]]
+    check(on('br9') == [VIP, VIP6] and not on('eth0'), where)
+    check(not c.events(owner, 'group-stopping'), 'the group moved')
+    unharmed(c, w, since)
+    report(f'on the bridge {took:.0f} ms after the node itself')
+
+
+@pytest.mark.serial
+def test_addresses_flushed(use_cluster):
+    """Somebody restarts the network of the only node, again and again: each command is one removal."""
+    c = use_cluster(cluster(nodes='[ "n1" ]').up())
+    owner, w = ready(c)
+    since = w.now()
+    for _ in range(6):
+        shell(c, owner, f'ip addr flush dev eth0; {own(c, owner)}')
+        time.sleep(0.25)  # what is removed within 100 ms again is removed by the same command (net/fip.c)
+    gap = stayed(c, w, since, owner)
+    report(f'longest silence {gap:.0f} ms')
+
+
+@pytest.mark.serial
+def test_address_briefly_rejected(use_cluster):
+    """IPv6 is off for a moment on the owner, as in a restart of its network: later the node is as good as any."""
+    c = use_cluster(cluster(nodes='[ "n1", "n2" ]', patience='5s').up())
+    owner, w = ready(c)
+    other = next(n for n in ('n1', 'n2') if n != owner)
+    since = w.now()
+    off = '/proc/sys/net/ipv6/conf/eth0/disable_ipv6'
+    shell(c, owner, f'echo 1 >{off}; sleep 1.5; echo 0 >{off}; ip -6 addr add fd90::{c.number(owner)}/64 dev eth0 nodad')
+    c.wait('it to be back', lambda: VIP6 in c.run_in(owner, 'ip', '-6', 'addr', 'show', 'dev', 'eth0').stdout)
+    c.cli(owner, 'group', 'move', 'web', other, '--wait')
+    ports(c, [other], 'down')
+    c.wait('the group to go where clients reach it', lambda: c.holders() == [owner])
+    unharmed(c, w, since)
+
+
+@pytest.mark.serial
+def test_links_do_not_matter(use_cluster):
+    """With link_timeout 0 an interface that is down for a moment moves nothing."""
+    c = use_cluster(cluster(patience='0').up())
+    owner, w = ready(c)
+    since = w.now()
+    shell(c, owner, f'ip link set eth0 down; sleep 0.1; ip link set eth0 up; ip -6 addr add fd90::{c.number(owner)}/64 dev eth0 nodad')
+    answered(c, w, w.now(), 'the interface to answer')
+    check(c.holders() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
+    unharmed(c, w, since)

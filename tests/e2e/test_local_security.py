@@ -1,0 +1,125 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What people can cause at worst who have an account on a node (holdfast-security(7)): tried as they are, with harmless input."""
+import grp
+import json
+import os
+import re
+import subprocess
+
+import pytest
+
+import execs
+from lib import TOP, Cluster, check, report
+from test_groups import Services, group
+from test_volumes import Volumes, ready
+
+pytestmark = pytest.mark.root
+
+NOBODY = 65534
+ASK = """import json, socket, sys
+s = socket.socket(socket.AF_UNIX)
+s.connect(sys.argv[1])
+replies = s.makefile('rb')
+def ask(method, parameters):
+    s.sendall(json.dumps({'method': 'io.holdfast.Agent.' + method, 'parameters': parameters}).encode() + b'\\0')
+    text = b''
+    while text[-1:] != b'\\0':
+        text += replies.read(1)
+    return json.loads(text[:-1])
+print(json.dumps([ask(*call) for call in json.load(sys.stdin)]))
+"""
+FIND = """import contextlib, json, os, stat, sys
+found = {'read': [], 'write': []}
+for folder, _, files in os.walk(sys.argv[1]):
+    for path in [folder, *(os.path.join(folder, f) for f in files)]:
+        with contextlib.suppress(FileNotFoundError):  # others make and remove files meanwhile
+            kind = os.lstat(path).st_mode
+            if not stat.S_ISLNK(kind) and not stat.S_ISSOCK(kind):
+                found['write'] += [path] if os.access(path, os.W_OK) else []
+                found['read'] += [path] if os.path.isfile(path) and os.access(path, os.R_OK) else []
+print(json.dumps(found))
+"""
+
+
+def run_as(uid, gid, script, *args, groups=(), told=None):
+    """What this user's Python prints, which is given `told`."""
+    r = subprocess.run(['/usr/bin/python3', '-c', script, *args], user=uid, group=gid, extra_groups=groups, cwd='/', env={}, text=True,
+                       input=json.dumps(told), capture_output=True, check=False)
+    check(r.returncode == 0, r.stderr)
+    return json.loads(r.stdout)
+
+
+def promised():
+    """The right that each method needs, by the table RIGHTS in holdfast(8)."""
+    with open(f'{TOP}/docs/man/holdfast.8', encoding='utf-8') as f:
+        table = f.read().partition('.TS')[2].partition('.TE')[0]
+    needs, right = {}, None
+    for first, _, methods in re.findall(r'T\{\n(.*?)\nT\}\|T\{\n(.*?)\nT\}\|T\{\n(.*?)\nT\}', table, re.S):
+        right = first if first.isalpha() else right
+        needs |= {method: right for method in methods.split()}
+    return needs
+
+
+def outcome(reply):
+    return reply.get('error', '').rpartition('.')[2]
+
+
+def test_permissions(use_cluster):
+    """Each method of the socket, called by who has no right, by a viewer and by an operator: each is refused what the table denies him."""
+    needs = promised()
+    others = ['Lower', 'PeerTalk', 'PeerPair', 'PeerHello', 'PeerTerm', 'PeerDemote']  # of processes of ours, and of other sites
+    c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])], agent='operate_group = "daemon"; view_group = "games";'))
+    os.chmod(c.dir, 0o755)
+    c.up().ready('app')
+    before = c.status('n1')['config_hash'], c.group('n1', 'app')['current']
+    for name, may in (('nogroup', ()), ('games', ('view',)), ('daemon', ('view', 'operate'))):
+        # a parameter that no method has: who may call it is told so, and nothing is done
+        calls = [(method, {'surely_not': 1}) for method in needs] + [(method, {}) for method in others]
+        said = run_as(NOBODY, grp.getgrnam(name).gr_gid, ASK, c.socket('n1'), told=calls)
+        for (method, _), reply in zip(calls, said):
+            wanted = 'InvalidParameter' if needs.get(method) in may else 'PermissionDenied'
+            check(outcome(reply) == wanted, f'{name}: {method}: {reply}, not {wanted}')
+    check((c.status('n1')['config_hash'], c.group('n1', 'app')['current']) == before, 'something has changed')
+    report(f'{len(needs)} methods, as the table says')
+
+
+@pytest.mark.slow
+def test_operator_pairs(use_cluster):
+    """A site of his own would let an operator write to volumes, and so become root: he gets no key and can use none, until the
+    configuration accepts that."""
+    c = use_cluster(Cluster(more='site = { address = "10.90.0.1"; };', agent='realtime = false; operate_group = "daemon";'))
+    os.chmod(c.dir, 0o755)
+    c.up()
+    for n in c.names:
+        c.wait_members(n, c.names)
+
+    def ask(*calls):
+        return run_as(NOBODY, grp.getgrnam('daemon').gr_gid, ASK, c.socket('n1'), told=calls)
+    key = c.cli('n1', '--host', 'n2', 'site', 'pair').stdout.strip()
+    for reply in ask(('SiteStart', {}), ('SiteComplete', {'key': key})):
+        check(outcome(reply) == 'Refused' and 'accept_pairing_by_operators' in reply['parameters']['message'], f'he is told {reply}')
+
+    with open(f'{c.dir}/accepted', 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n1').replace('site = {', 'site = { accept_pairing_by_operators = true;'))
+    # refused while the cluster still changes to the configuration with that key
+    c.wait('the risk to be accepted', lambda: c.cli('n1', 'config', 'apply', f'{c.dir}/accepted', '--yes', check=False).returncode == 0)
+    c.wait('him to get a key', lambda: 'key' in ask(('SiteStart', {}))[0]['parameters'])
+
+
+@pytest.mark.slow
+def test_local_user(use_cluster):
+    """He finds no secret of cluster and volumes in any file of a node, and none that he could change."""
+    c = use_cluster(Volumes())
+    os.chmod(c.dir, 0o755)
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '64M', '--thin', '--wait')
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    secrets = {**execs.secrets, **{r.secret.partition('=')[2].encode(): 'the secret of a volume' for r in c.drbd.nodes['n1'].resources.values()}}
+    check(len(secrets) >= 2 and all(secrets), f'secrets: {len(secrets)}')
+    found = run_as(NOBODY, NOBODY, FIND, f'{c.dir}/n1')
+    check(found['read'] and not found['write'], f'he can write to {found["write"]}')
+    for path in found['read']:
+        with open(path, 'rb') as f:
+            text = f.read()
+        check(not [what for secret, what in secrets.items() if secret in text], f'{path} has a secret')
+    report(f'{len(found["read"])} files can be read, none has a secret')

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""holdfast-notify(7) on every node: one message for one incident, and one when it is over."""
+import http.server
+import json
+import os
+import subprocess
+import tempfile
+import threading
+import time
+
+import pytest
+
+from lib import BIN, TOP, check, report
+from test_groups import Services, group
+
+pytestmark = pytest.mark.netns
+
+
+class Told(Services):
+    """Each node runs the program of the package, which calls one that keeps the messages."""
+
+    def listen(self, node):
+        own = {'PATH': f'{BIN}:{os.environ["PATH"]}', 'HOLDFAST_SOCKET': self.socket(node), 'STATE_DIRECTORY': f'{self.dir}/{node}',
+               'PROGRAM': f'{self.dir}/program', 'AFTER': '2'}
+        return self.spawn_here(['env', *(f'{k}={v}' for k, v in own.items()), f'{TOP}/packaging/holdfast-notify'], f'{node}.notify')
+
+    def messages(self, what):
+        """Those that are about this, as (state, who told it)."""
+        try:
+            with open(f'{self.dir}/messages', encoding='utf-8') as f:
+                told = [json.loads(line) for line in f if line.endswith('\n')]
+        except FileNotFoundError:
+            return []
+        return [(m['state'], m['node']) for m in told if any(f'{what} ' in r for r in m['reasons'])]
+
+    def looked(self, node):
+        """When the program has last noted what is wrong."""
+        return os.path.exists(f'{self.dir}/{node}/told') and os.stat(f'{self.dir}/{node}/told').st_mtime_ns
+
+
+def cut_off(c):
+    """A node that is cut off does not see the group, and must not say that it is well again."""
+    c.order('sapp', 'start')
+    c.cli('n1', 'group', 'move', 'app', check=False)
+    c.wait('a message', lambda: c.messages('group app'))
+    lone = next(n for n in c.names if n not in (c.messages('group app')[0][1], c.status(n)['view']['coordinator']))
+
+    def rows():
+        with open(f'{c.dir}/{lone}/told', encoding='utf-8') as f:
+            return [row for name, row in json.load(f).items() if name.startswith('group app')]
+    c.wait('it to note that this was told', lambda: c.looked(lone) and any(row['incident'] for row in rows()))  # each looks at its own time
+    c.cut(lone)
+    c.wait('it to be alone', lambda: not c.status(lone)['quorate'])
+    since = time.time()
+
+    def noted():  # for longer than it takes to tell that something is over
+        return any(row['seen'] > since + 4 for row in rows())
+    c.wait('it to have looked for a while', lambda: noted() or len(c.messages('group app')) > 1)
+    check([state for state, _ in c.messages('group app')] == ['problem'], f'{c.messages("group app")}')
+
+
+def test_incidents(use_cluster):
+    """The coordinator dies, and its successor tells it, also if the program there starts anew; then the node comes back."""
+    c = use_cluster(Told(lambda c: [group('app', [c.service('sapp')])]).up().ready('app'))
+    with open(f'{c.dir}/program', 'w', encoding='ascii') as f:  # only who is called properly writes
+        f.write(f'#!/bin/sh\n[ "$HOLDFAST_STATE" ] && [ "$HOLDFAST_TEXT" ] && echo "$(cat)" >> {c.dir}/messages\n')
+    os.chmod(f.name, 0o755)
+    c.wait('all to be well', lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names))
+    listeners = {n: c.listen(n) for n in c.names}
+    lost = c.status('n1')['view']['coordinator']
+    c.power_off(lost)
+    c.wait('a message', lambda: c.messages(f'node {lost}'))
+    teller = c.messages(f'node {lost}')[0][1]
+    listeners[teller].terminate()
+    listeners[teller].wait()
+    before = c.looked(teller)
+    c.listen(teller)
+    c.wait('the new one to have looked', lambda: c.looked(teller) != before)
+    check(c.messages(f'node {lost}') == [('problem', teller)], f'after a restart: {c.messages("node " + lost)}')
+    c.boot(lost)
+    c.wait('it to be over', lambda: len(c.messages(f'node {lost}')) > 1)
+    check(c.messages(f'node {lost}') == [('problem', teller), ('over', teller)], f'{c.messages("node " + lost)}')
+    cut_off(c)
+    report(f'3 nodes, 2 messages by {teller}')
+
+
+def test_notify_examples():
+    """Those of the package: curl brings the message to a web server, a stand-in for mail gets it, and each names the package that it lacks."""
+    message, got = '{"state": "problem"}', []
+
+    class Hook(http.server.BaseHTTPRequestHandler):
+        def do_POST(self):
+            got.append(self.rfile.read(int(self.headers['Content-Length'])).decode())
+            self.send_response_only(204 if self.path == '/hook' else 500)
+            self.end_headers()
+
+    def run(name, **env):
+        told = {'HOLDFAST_CLUSTER': 'front', 'HOLDFAST_STATE': 'over', 'HOLDFAST_TEXT': 'a $b', 'HOLDFAST_REASONS': 'a $b\nc'}
+        return subprocess.run(['/bin/sh', f'{TOP}/packaging/examples/notify-{name}'], input=message, env=told | env, text=True, capture_output=True,
+                              check=False)
+    with tempfile.TemporaryDirectory() as folder, http.server.HTTPServer(('127.0.0.1', 0), Hook) as server:
+        for name, package in (('mail', 'bsd-mailx'), ('webhook', 'curl')):
+            said = run(name, PATH=folder)
+            check(said.returncode and f'apt install {package}' in said.stderr, f'without its program: {said}')
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        codes = [run('webhook', PATH=os.environ['PATH'], URL=f'http://127.0.0.1:{server.server_port}/{path}').returncode for path in ('hook', 'broken')]
+        server.shutdown()
+        check(got == [message] * 2 and codes[0] == 0 and codes[1], f'the server got {got}, and it ended with {codes}')
+        with open(f'{folder}/mail', 'w', encoding='ascii') as f:
+            f.write('#!/bin/sh\nprintf "%s|" "$@"; exec /bin/cat\n')
+        os.chmod(f.name, 0o755)
+        said = run('mail', PATH=folder).stdout
+        check(said.startswith('-s|front: over: a $b|root|a $b\nc\n'), f'the mail: {said}')

@@ -1,0 +1,455 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Unchanged OCF agents promote real servers (docs/roles.md, G71 to G79). What counts is the data that clients get."""
+import contextlib
+import glob
+import os
+import shutil
+import signal
+import time
+
+import pytest
+
+from lib import BIN, VIP, Cluster, check, needs, sh
+from power import Powered
+from test_groups import group
+from test_manager_faults import programs_of_its_own
+from test_qdisk import Halves, WithDisk
+
+pytestmark = pytest.mark.root
+
+AGENTS_RUN = '/run/resource-agents'  # made at boot, which a container has not had
+PATIENCE = 120  # these agents sleep, and ask several times before they give a score
+
+
+def write(path, text):
+    with open(path, 'w', encoding='ascii') as f:
+        f.write(text)
+
+
+def quoted(**values):
+    return '{ ' + ' '.join(f'{name} = "{value}";' for name, value in values.items()) + ' }'
+
+
+class Servers:
+    """For a cluster: each node has its own folder at the same path, `here`, and knows the others by name."""
+
+    def serve(self, hosts, agent, secrets=None, **parameters):
+        self.hosts = hosts
+        os.chmod(self.dir, 0o711)
+        os.mkdir(self.here)
+        write(f'{self.dir}/hosts', '127.0.0.1 localhost\n' + ''.join(f'{self.address(n, 0)} {n}\n' for n in self.names))
+        write(f'{self.dir}/nsswitch', 'passwd: files\ngroup: files\nshadow: files\nhosts: files\n')
+        for n in self.names:
+            os.makedirs(self.home(n))
+        self.groups = '( ' + group('app', [
+            f'{{ type = "ocf"; name = "db"; agent = "heartbeat:{agent}"; everywhere = true; monitor_interval = "2s"; '
+            f'parameters = {quoted(**parameters)}; secrets = {quoted(**secrets or {})}; }}',
+            f'{{ type = "fip"; name = "ip"; address = "{VIP}/24"; depends = "db"; }}'], nodes=hosts) + ' )'
+
+    @property
+    def here(self):
+        return f'{self.dir}/here'
+
+    def home(self, node):
+        return f'{self.dir}/{node}/home'
+
+    def own_mounts(self, node):
+        return (f'mount --bind {self.home(node)} {self.here}; mount --bind {self.dir}/hosts /etc/hosts; '
+                f'mount --bind {self.dir}/nsswitch /etc/nsswitch.conf; mount -t tmpfs tmpfs /dev/shm; '
+                f'mkdir -p {self.dir}/{node}/agents {AGENTS_RUN}; mount --bind {self.dir}/{node}/agents {AGENTS_RUN};')
+
+    def until(self, what, condition):
+        """Most looks start a client, so they are not repeated at once: other scenarios need the processors."""
+        return self.wait(what, lambda: condition() or time.sleep(0.2), PATIENCE)
+
+    def lose(self, node):
+        """Its power, and with it the servers that have left the agent."""
+        self.power_off(node)
+        while pids := sh('ip', 'netns', 'pids', self.ns(node)).stdout.split():
+            for pid in pids:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(int(pid), signal.SIGKILL)
+
+    def tool(self, node, *args, check=True):
+        return sh(f'{BIN}/holdfast-ocf', '--socket', self.socket(node), *args, check=check)
+
+    def values(self, node):
+        return dict(line.split(' = ', 1) for line in self.tool(node, 'show', 'db', check=False).stdout.splitlines())
+
+    def says(self, node, words):
+        self.until(f'the status to say "{words}"', lambda: words in ' '.join((self.status(node) or {'verdict': {'reasons': []}})['verdict']['reasons']))
+
+    def serving(self, node, among=None):
+        def online():
+            g = (self.status(node) or {'groups': [{'status': ''}]})['groups'][0]
+            return g['status'] == 'Online' and g['current'] in (among or self.hosts) and g['current']
+        return self.until(f'the group to run on {among or self.hosts}', online)
+
+    def could_take_over(self, node):
+        def free():
+            s = self.status(node)
+            return s and node in s['resources'][0]['standby'] and not [o for o in s['groups'][0]['obstacles'] if o['server'] == node]
+        self.until(f'{node} to be a standby without an obstacle', free)
+
+
+# ---- redis ----
+
+class Redis(Servers):
+    def prepare(self, hosts):
+        needs('databases')
+        self.serve(hosts, 'redis', bin=f'{self.dir}/redis-server', config=f'{self.dir}/redis.conf', user='nobody', rundir=f'{self.here}/run')
+        os.symlink(shutil.which('redis-check-rdb'), f'{self.dir}/redis-server')  # one program; the package of that name would start it
+        write(f'{self.dir}/redis.conf', f'dir {self.here}\nprotected-mode no\nappendonly yes\nappendfsync always\nrepl-diskless-sync-delay 0\n'
+              f'logfile {self.here}/log\n')
+        for n in hosts:
+            shutil.chown(self.home(n), 'nobody')
+        return self
+
+    def ask(self, node, *words):
+        """`node` None: as a client, at the floating IP."""
+        where = ['-s', f'{self.home(node)}/run/redis.sock'] if node else ['-h', VIP]
+        return self.run_in('c', 'timeout', '3', 'redis-cli', *where, *words, check=False).stdout.strip()
+
+    def put(self, key, *copies):
+        self.until(f'{key} to be written', lambda: self.ask(None, 'set', key, 'yes') == 'OK')
+        for n in copies:
+            self.until(f'{key} to be on {n}', lambda n=n: self.ask(n, 'get', key) == 'yes')
+        masters = [n for n in self.hosts if self.ask(n, 'role').startswith('master') and self.ask(n, 'get', key) == 'yes']
+        check(len(masters) == 1, f'these take writes: {masters}')
+
+    def keys(self):
+        return self.until('an answer', lambda: sorted(self.ask(None, 'keys', '*').split()))
+
+
+class RedisCluster(Redis, Cluster):
+    pass
+
+
+class RedisPair(Redis, Powered):
+    pass
+
+
+@pytest.mark.slow
+def test_ocf_redis(use_cluster):
+    """Two servers and a witness: moved, cut off, lost; the older copy waits for the newer one, or for a person."""
+    c = use_cluster(RedisCluster(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
+    c.up()
+    a = c.serving('n3')
+    b = 'n2' if a == 'n1' else 'n1'
+    c.put('first', b)
+    c.could_take_over(b)
+    c.cli('n3', 'group', 'move', 'app', b, '--wait')
+    c.put('moved', a)
+    c.could_take_over(a)
+    # without quorum it is demoted, and when it is back it is started anew and follows
+    c.block(b)
+    c.serving('n3', [a])
+    c.until('the one that is cut off to take no writes', lambda: c.ask(b, 'role').startswith('slave'))
+    c.put('cut')
+    c.block(b, False)
+    c.put('mended', b)
+    c.could_take_over(b)
+    # the standby is away, misses something, and comes back when the other one is gone
+    c.lose(b)
+    c.until('it to be noted', lambda: c.values('n3').get(f'forever/{b}/@behind') == a)
+    c.put('missed')
+    c.lose(a)
+    c.boot(b)
+    c.says('n3', f'its data are older than those of node {a}')
+    c.until('the older copy to stand by', lambda: c.ask(b, 'role').startswith('slave'))
+    c.boot(a)
+    c.serving('n3', [a])
+    c.put('back', b)
+    check(c.keys() == ['back', 'cut', 'first', 'mended', 'missed', 'moved'], c.keys())
+    c.could_take_over(b)
+    c.cli('n3', 'group', 'stop', 'app', '--wait')
+    c.until('both to stop', lambda: not c.ask(a, 'ping') and not c.ask(b, 'ping') and not c.status('n3')['resources'][0]['standby'])
+    c.cli('n3', 'group', 'start', 'app', '--wait')
+    check(len(c.keys()) == 6, c.keys())
+
+
+def test_ocf_without_managers(use_cluster):
+    """No manager can run on the two servers. One is promoted all the same, and the other one after it."""
+    c = use_cluster(RedisCluster(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
+    programs = c.programs['n1'] = c.programs['n2'] = programs_of_its_own(c)
+    shutil.copy('/bin/false', f'{programs}/holdfast-manager')
+    c.up(start=False)
+    for n in c.names:
+        c.start(n)
+    a = c.serving('n3')
+    b = 'n2' if a == 'n1' else 'n1'
+    check('holdfast-manager does not answer' in c.cli(b, 'status', check=False).stderr, 'there is a manager')
+    c.put('first', b)
+    c.until(f'{b} to stand by', lambda: b in c.status('n3')['resources'][0]['standby'] and not c.status('n3')['groups'][0]['obstacles'])
+    c.lose(a)
+    c.serving('n3', [b])
+    c.put('second')
+    check(c.keys() == ['first', 'second'], c.keys())
+
+
+@pytest.mark.slow
+def test_ocf_two_nodes(use_cluster):
+    """Two nodes with fencing. The survivor goes on; one that comes back alone cannot know what it has missed."""
+    c = use_cluster(RedisPair(detection='1s', fencing='action = "off";').prepare(['n1', 'n2']))
+    c.up()
+    a = c.serving('n1')
+    b = 'n2' if a == 'n1' else 'n1'
+    c.put('first', b)
+    c.could_take_over(b)
+    c.until('all devices to be checked', lambda: all(f['check'] != 'Unknown' for f in c.status(b)['fencing']))
+    c.die(a)
+    c.serving(b, [b])
+    c.put('missed')
+    c.die(b)
+    c.come_up_now(a)
+    c.until('its agent', lambda: c.status(a))
+    c.until('the word that the other one is off', lambda: c.cli(a, 'fence', 'confirm', b, '--i-checked-that-it-is-off', check=False).returncode == 0)
+    c.says(a, f'waits for node {b}, which may know of newer data')
+    check(not c.ask(a, 'ping'), 'its agent has not been asked anything')
+    c.tool(a, 'promote', 'db', '--accept-data-loss')
+    c.serving(a, [a])
+    check(c.keys() == ['first'], c.keys())
+    c.come_up_now(b)
+    c.put('after', b)
+    c.could_take_over(b)
+    check(c.serving(b) == a and c.ask(b, 'get', 'missed') == '', 'the word of a person stands')
+
+
+class RedisWithDisk(Redis, WithDisk, Cluster):
+    DISK_TIMEOUT = 2
+    loops = {}
+    hang_disk = Halves.hang_disk
+
+
+@pytest.mark.slow
+def test_ocf_quorum_disk(use_cluster):
+    """Two nodes with a quorum disk: the survivor goes on, each of them once."""
+    c = use_cluster(RedisWithDisk(nodes=2, detection='1s').prepare(['n1', 'n2']))
+    c.prepare_disk()
+    c.up()
+    a = c.serving('n1')
+    b = 'n2' if a == 'n1' else 'n1'
+    for lost, heir in ((a, b), (b, a)):
+        c.put(lost, heir)
+        c.could_take_over(heir)
+        c.wait_disk()
+        c.lose(lost)
+        c.serving(heir, [heir])
+        c.boot(lost)
+    check(c.keys() == ['n1', 'n2'], c.keys())
+    # the standby is cut off and runs on; the other one writes alone and is lost; the disk shows that
+    c.put('both', b)
+    c.could_take_over(b)
+    c.wait_disk()
+    c.hang_disk(b, True)
+    c.block(b)
+    c.until('it to be noted', lambda: c.values(a).get(f'forever/{b}/@behind') == a)
+    c.put('missed')
+    c.lose(a)
+    c.hang_disk(b, False)
+    c.says(b, f'waits for node {a}, which may know of newer data')
+    check(c.ask(b, 'role').startswith('slave'), 'the older copy is not promoted')
+
+
+@pytest.mark.slow
+def test_ocf_failures(use_cluster):
+    """Three servers: one that is killed comes back empty, and must not be followed. Then a clone without roles is added."""
+    c = use_cluster(RedisCluster(detection='1s').prepare(['n1', 'n2', 'n3']))
+
+    def pid(node):
+        with open(f'{c.home(node)}/run/redis-server.pid', encoding='ascii') as f:
+            return int(f.read())
+    c.up()
+    a = c.serving('n1')
+    rest = [n for n in c.names if n != a]
+    c.put('first', *rest)
+    for n in rest:
+        c.could_take_over(n)
+    shutil.rmtree(f'{c.home(a)}/appendonlydir')
+    with contextlib.suppress(FileNotFoundError):
+        os.unlink(f'{c.home(a)}/dump.rdb')
+    os.kill(pid(a), signal.SIGKILL)
+    c.wait('a new server', lambda: os.path.exists(f'{c.home(a)}/appendonlydir'))
+    check(not [n for n in rest if a in c.ask(n, 'role').split()], 'nobody follows it when it starts')
+    b = c.serving(rest[0], rest)
+    c.put('second', *c.names)
+    check(c.keys() == ['first', 'second'], c.keys())
+    c.could_take_over(a)
+    os.kill(pid(a), signal.SIGKILL)
+    c.put('third', *c.names)
+    check(c.serving(a) == b, 'the group stays')
+    before = pid(b)
+    c.could_take_over(a)
+    c.kill_agent(a)
+    c.start(a)
+    c.could_take_over(a)
+    c.wait_members(b, c.names)
+    write(f'{c.dir}/new.conf', c.config_text(b).replace('groups = ( ', 'groups = ( ' + group('plain', [
+        '{ type = "ocf"; name = "dummy"; agent = "heartbeat:Dummy"; everywhere = true; promotable = false; monitor_interval = "1s"; '
+        f'parameters = {quoted(state=f"{c.here}/dummy")}; }}']) + ', '))
+    c.cli(b, 'config', 'apply', f'{c.dir}/new.conf', '--yes')
+    c.until('the clone to run on all', lambda: len(c.status(b)['resources'][0]['standby']) == 2)
+    os.unlink(f'{c.home(a)}/dummy')
+    c.until('it to be started again', lambda: os.path.exists(f'{c.home(a)}/dummy'))
+    c.put('fourth', *c.names)
+    check(pid(b) == before, 'the promoted one was left alone')
+
+
+# ---- MariaDB ----
+
+class Mariadb(Servers, Cluster):
+    def prepare(self, hosts):
+        needs('databases')
+        self.serve(hosts, 'mariadb', binary=shutil.which('mariadbd'), client_binary='mariadb', config=f'{self.here}/my.cnf', datadir=f'{self.here}/data',
+                   user='nobody', group='root', log=f'{self.here}/log', pid=f'{self.here}/pid', socket=f'{self.here}/sock', node_list=' '.join(hosts),
+                   replication_user='copy', secrets={'replication_passwd': f'{self.dir}/password'})
+        write(f'{self.dir}/password', 'test')  # without one MariaDB 11 does not trust the other's certificate
+        os.chmod(f'{self.dir}/password', 0o600)
+        write(f'{self.dir}/init.sql', "set sql_log_bin = 0;\ncreate user if not exists root@'%';\ngrant all on *.* to root@'%';\n" +
+              ''.join(f"grant all on *.* to copy@'{host}' identified by 'test';\n" for host in ('%', 'localhost')))
+        for n in hosts:
+            shutil.chown(self.home(n), 'nobody')
+            write(f'{self.home(n)}/my.cnf', f'[mysqld]\nserver_id = {self.number(n)}\nlog_basename = db\nlog_bin\nskip_name_resolve\ninit_file = {self.dir}/init.sql\n'
+                  'innodb_buffer_pool_size = 16M\ninnodb_log_file_size = 4M\ninnodb_use_native_aio = 0\naria_pagecache_buffer_size = 1M\nkey_buffer_size = 1M\n')
+        data = f'{self.home(hosts[0])}/data'
+        sh('mariadb-install-db', '--no-defaults', '--user=nobody', f'--datadir={data}', '--auth-root-authentication-method=normal', '--skip-name-resolve',
+           '--skip-test-db', '--innodb-log-file-size=4M', '--innodb-use-native-aio=0')
+        sh('cp', '-a', data, self.home(hosts[1]))
+        return self
+
+    def own_mounts(self, node):
+        """The agent tells the others its host name."""
+        return super().own_mounts(node) + f""" set -- unshare --uts sh -c 'hostname {node}; exec "$@"' sh "$@";"""
+
+    def sql(self, node, statement):
+        """`node` None: as a client, at the floating IP. None: there is no answer."""
+        where = ['-S', f'{self.home(node)}/sock'] if node else ['-h', VIP]
+        r = self.run_in('c', 'timeout', '15', 'mariadb', '--no-defaults', '--skip-ssl', '-sN', '-u', 'root', *where, '-e', statement, check=False)
+        return None if r.returncode else r.stdout.split()
+
+    def put(self, word, *copies):
+        self.until(f'{word} to be written', lambda: self.sql(
+            None, f"create database if not exists d; create table if not exists d.t (w text); insert into d.t values ('{word}')") is not None)
+        for n in copies:
+            self.until(f'{word} to be on {n}', lambda n=n: word in (self.sql(n, 'select w from d.t') or []))
+
+
+@pytest.mark.slow
+def test_ocf_mariadb(use_cluster):
+    """Its agent elects a node only when none is promoted, and makes one read-only when it is notified."""
+    c = use_cluster(Mariadb(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
+    c.up()
+    c.says('n3', 'waits for its agent to give a score')  # which it cannot before there is a first transaction
+    check(not c.holders(), 'nobody is promoted without a score')
+    for n in c.hosts:
+        c.until(f'{n} to have a position', lambda n=n: c.sql(n, "set global gtid_slave_pos = '0-1-1'") is not None)
+    a = c.serving('n3')
+    b = 'n2' if a == 'n1' else 'n1'
+    c.put('first', b)
+    c.could_take_over(b)
+    c.lose(a)
+    c.serving('n3', [b])
+    c.boot(a)
+    c.put('second', a)
+    c.could_take_over(a)
+    c.cli('n3', 'server', 'stop', b, '--wait', '--yes')  # after a mere move its agent would elect it again
+    c.serving('n3', [a])
+    c.until('it to have left', lambda: not c.sql(b, 'select 1') and b not in c.status('n3')['view']['members'])
+    c.cli(b, 'server', 'start', b)
+    c.put('third', b)
+    check(c.sql(b, 'select @@read_only') == ['1'], 'the former one takes no writes')
+    check(c.sql(None, 'select distinct w from d.t order by w') == ['first', 'second', 'third'], 'all rows are there')
+
+
+# ---- PostgreSQL ----
+
+class Postgres(Servers, Cluster):
+    def prepare(self, hosts):
+        needs('databases')
+        self.bin = os.path.dirname(max(glob.glob('/usr/lib/postgresql/*/bin/initdb') or ['/usr/bin/initdb']))
+        self.serve(hosts, 'pgsql', pgctl=f'{self.bin}/pg_ctl', psql=f'{self.bin}/psql', pgdata=f'{self.here}/data', tmpdir=f'{self.here}/tmp',
+                   socketdir=self.here, logfile=f'{self.here}/log', rep_mode='sync', node_list=' '.join(hosts), master_ip=VIP,
+                   restore_command='false', xlog_check_count='2')
+        for n in hosts:
+            shutil.chown(self.home(n), 'postgres')
+        data = f'{self.home(hosts[0])}/data'
+        self.as_owner('initdb', '-N', '-A', 'trust', '--wal-segsize=1', data)
+        with open(f'{data}/postgresql.conf', 'a', encoding='ascii') as f:
+            f.write(f"listen_addresses = '*'\nunix_socket_directories = '{self.here}'\nshared_buffers = 8MB\nwal_keep_size = 64MB\nfsync = off\n"
+                    "wal_retrieve_retry_interval = 200ms\nwal_sender_timeout = 5s\nwal_receiver_timeout = 5s\ndynamic_shared_memory_type = mmap\n")
+        write(f'{data}/pg_hba.conf', 'local all all trust\nhost all,replication all all trust\n')
+        sh('cp', '-a', data, self.home(hosts[1]))
+        return self
+
+    def own_mounts(self, node):
+        return super().own_mounts(node) + ' set -- unshare --ipc "$@";'  # what a killed server leaves goes with its node
+
+    def as_owner(self, program, *args, within=()):
+        sh(*within, 'setpriv', '--reuid=postgres', '--regid=postgres', '--clear-groups', f'{self.bin}/{program}', *args, cwd='/')
+
+    def sql(self, node, statement):
+        """`node` None: as a client, at the floating IP. None: there is no answer."""
+        r = self.run_in('c', 'timeout', '5', f'{self.bin}/psql', '-XqAt', '-U', 'postgres', '-h', self.home(node) if node else VIP,
+                        '-c', statement, check=False)
+        return None if r.returncode else r.stdout.split()
+
+    def put(self, word):
+        self.until(f'{word} to be written', lambda: self.sql(None, f"create table if not exists t (w text); insert into t values ('{word}')") is not None)
+
+    def words(self):
+        return self.until('an answer', lambda: self.sql(None, 'select distinct w from t order by w'))
+
+    def in_sync(self, node):
+        self.until(f'{node} to be in sync', lambda: self.values('n3').get(f'forever/{node}/db-data-status') == 'STREAMING|SYNC'
+                   and self.values('n3').get(f'reboot/{node}/master-db') == '100')
+        self.could_take_over(node)
+
+    def copy_anew(self, node):
+        """What the agent leaves to a person when its node was promoted."""
+        shutil.rmtree(f'{self.home(node)}/data')
+        self.as_owner('pg_basebackup', '-N', '-c', 'fast', '-h', VIP, '-D', f'{self.home(node)}/data', within=('ip', 'netns', 'exec', self.ns('c')))
+        os.unlink(f'{self.home(node)}/tmp/PGSQL.lock')
+
+
+@pytest.mark.slow
+def test_ocf_pgsql(use_cluster):
+    """A synchronous standby takes over with all that was acknowledged; one that was disconnected does not."""
+    c = use_cluster(Postgres(witnesses=['n3'], detection='1s').prepare(['n1', 'n2']))
+    c.up()
+    a = c.serving('n3')
+    b = 'n2' if a == 'n1' else 'n1'
+    c.in_sync(b)
+    c.put('first')
+    # cut off, its agent demotes it though it can tell nobody, and does not take it for the only one
+    c.block(a)
+    c.serving('n3', [b])
+    c.until('its demotion', lambda: [e for e in c.events(a, 'resource-offline') if e['resource'] == 'db' and e['origin'] == a])
+    check(c.sql(a, 'select 1') is None and os.path.exists(f'{c.home(a)}/tmp/PGSQL.lock'), 'it is down, and stays so')
+    c.lose(a)
+    check(c.words() == ['first'], c.words())
+    c.put('second')
+    c.copy_anew(a)
+    c.boot(a)
+    c.in_sync(a)
+    # a planned move; the former primary stays down, as with Pacemaker
+    c.put('third')
+    c.cli('n3', 'group', 'move', 'app', a, '--wait')
+    check(c.words() == ['first', 'second', 'third'], c.words())
+    c.says('n3', 'My data may be inconsistent')
+    c.lose(b)
+    c.copy_anew(b)
+    c.boot(b)
+    c.in_sync(b)
+    # the standby goes, the primary writes alone and is lost: only the witness knows
+    c.lose(b)
+    c.put('missed')
+    check(c.values('n3').get(f'forever/{b}/db-data-status') == 'DISCONNECT', f'acknowledged before it was noted: {c.values("n3")}')
+    c.lose(a)
+    c.lose('n3')
+    c.boot('n3')
+    c.boot(b)
+    c.says('n3', f'its data are older than those of node {a}')
+    c.until('the older copy to stand by', lambda: c.sql(b, 'select pg_is_in_recovery()') == ['t'])
+    c.tool(b, 'promote', 'db', '--accept-data-loss')
+    c.serving('n3', [b])
+    check(c.words() == ['first', 'second', 'third'], c.words())

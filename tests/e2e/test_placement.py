@@ -1,0 +1,168 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Where groups may be, and the last order that counts, on three real agents."""
+import os
+import signal
+import time
+
+import pytest
+
+from lib import check
+from test_groups import Services, group, refused, script
+
+pytestmark = pytest.mark.netns
+
+
+def test_health_check_controls_placement(use_cluster):
+    """A check takes the group off its node, and gives it back."""
+    def monitors(c):
+        return [script('proxy', [f'{c.dir}/svc', 'proxy', 'look'], 'target = "web"; gate = true; rise = 2;')]
+    c = use_cluster(Services(lambda c: [group('web', [c.service('sweb')], extra='failback = "auto"; failover_window = "1d";')],
+                             monitors=monitors).up().ready('web'))
+    check(c.group('n1', 'web')['current'] == 'n1', 'the first of its list')
+    c.order('proxy', 'look', 'n1')
+    c.wait_group('n2', 'web', current=['n2'])
+    reasons = c.status('n2')['verdict']['reasons']
+    check('monitor proxy reports an error on n1: group web does not run there' in reasons, f'reasons {reasons}')
+    check({'server': 'n1', 'what': 'gate'} in c.group('n2', 'web')['obstacles'], 'the group must say so, too')
+    refused(c, 'n2', 'group', 'move', 'web', 'n1', says='a monitor reports an error on node n1')
+    c.repair('proxy', 'look', 'n1')
+    c.wait_group('n2', 'web', current=['n1'])
+    c.order('proxy', 'look')
+    c.wait('it to be nowhere', lambda: (c.group('n1', 'web').get('blocked') or {}).get('word') == 'unfit')
+    c.wait('its stop', lambda: not c.running('sweb'))
+    verdict = c.status('n1')['verdict']
+    check(verdict['level'] == 'down', f'a check that fails everywhere: {verdict}')
+    c.repair('proxy', 'look')
+    c.wait_group('n1', 'web')
+    c.check_single()
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_preferred(use_cluster):
+    """A check of which a group is to be free only if it can: it runs where fewest fail, and in any case."""
+    def monitors(c):
+        return [script('proxy', [f'{c.dir}/svc', 'proxy', 'look'], 'target = "web"; gate = "prefer";'),
+                script('gone', ['/usr/bin/no-such-check'], 'target = "web"; gate = "prefer"; retries = 100;')]
+    c = use_cluster(Services(lambda c: [group('web', [c.service('sweb')])], monitors=monitors).up().ready('web'))
+    told = c.cli('n1', 'config', 'check', f'{c.dir}/n1/conf', check=False)
+    check('no-such-check" cannot be executed on this machine' in told.stdout + told.stderr, f'{told.stdout}{told.stderr}')
+    c.wait_monitor('n1', 'gone', 'Error')
+    c.order('proxy', 'look', 'n1')
+    c.wait_group('n2', 'web', current=['n2'])
+    c.order('proxy', 'look')
+    c.wait_monitor('n2', 'proxy', 'Error')
+    reasons = c.status('n2')['verdict']['reasons']
+    check('monitor proxy reports an error on n1, n2, n3: group web keeps running on n2' in reasons, f'reasons {reasons}')
+    c.repair('proxy', 'look')
+    time.sleep(1)
+    check(c.group('n2', 'web')['current'] == 'n2' and c.running('sweb') == ['n2'], 'it does not go to and fro')
+    c.check_single()
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_last_command_wins(use_cluster):
+    """A stop hangs; whoever has second thoughts is obeyed."""
+    c = use_cluster(Services(lambda c: [group('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')]),
+                                        group('app', [c.service('sapp')])]).up().ready('web', 'app'))
+    c.order('sweb', 'hang-stop')
+    c.cli('n2', 'server', 'stop', 'n1', '--yes')
+    c.wait('the stop to hang', lambda: c.told('sweb')[-1] == ('n1', 'stop'))
+    c.wait_group('n2', 'app', current=['n2'])
+    c.cli('n2', 'server', 'start', 'n1', '--wait')
+    server = next(s for s in c.status('n2')['servers'] if s['name'] == 'n1')
+    check(server['mode'] == 'online' and c.events('n1', 'node-stays'), f'it stays: {server["mode"]}')
+    check(c.running('sip') == ['n1'], 'what had not been stopped goes on')
+    for pid in c.tree('n1'):  # the stop gives up, before its time
+        with open(f'/proc/{pid}/cmdline', 'rb') as f:
+            if f.read().startswith(b'sleep'):
+                os.kill(pid, signal.SIGKILL)
+    c.wait_group('n2', 'web', current=['n1'])
+    check(c.told('sweb')[-2:] == [('n1', 'stop'), ('n1', 'start')], f'started as it was: {c.told("sweb")}')
+    c.repair('sweb', 'hang-stop')
+    c.cli('n2', 'server', 'stop', 'n1', '--yes', '--wait')
+    c.wait_group('n2', 'web', current=['n2', 'n3'])
+    c.check_single()
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_colocation(use_cluster):
+    """Groups that share their node go together, in order."""
+    c = use_cluster(Services(lambda c: [group('db', [c.service('sdb')]),
+                                        group('app', [c.service('sapp')], extra='start_after = [ "db" ]; start_after_same_node = true;')]).up().ready('db', 'app'))
+
+    def both(node):
+        c.wait_group('n3', 'db', current=[node])
+        c.wait_group('n3', 'app', current=[node])
+    both('n1')
+    c.order('sapp', 'slow-stop')
+    c.cli('n3', 'group', 'move', 'db', 'n2')
+    c.wait('app to stop first', lambda: c.told('sapp')[-1] == ('n1', 'stop'))
+    check(c.told('sdb') == [('n1', 'start')] and c.group('n3', 'db')['waits_for'] == 'app', 'db waits for it')
+    c.repair('sapp', 'slow-stop')
+    both('n2')
+    c.cli('n3', 'group', 'move', 'app', 'n3', '--wait')
+    both('n3')
+    c.order('sapp', 'start', 'n3')
+    c.cli('n1', 'group', 'stop', 'db', '--wait')
+    check(not c.running('sapp'), 'app is not without db')
+    # app fails there, and takes db along: before or after somebody sees db there
+    r = c.cli('n1', 'group', 'start', 'db', 'n3', '--wait', check=False)
+    check(r.returncode == 0 or 'not on n3' in r.stdout + r.stderr, f'exit {r.returncode}: {r.stdout}{r.stderr}')
+    c.wait('both to go where both can be', lambda: c.running('sapp') and c.running('sapp') == c.running('sdb'))
+    both(c.running('sapp')[0])
+    at = c.running('sdb')[0]
+    c.power_off(at)
+    c.wait('a failover of both', lambda: c.running('sapp') not in ([], [at]) and c.running('sapp') == c.running('sdb'))
+    c.check_single()
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_broken_stop(use_cluster):
+    """The stop program fails, or hangs: another configuration mends it, or does without the resource."""
+    def make(c):
+        return [group('web', [c.service('sip'), c.service('sweb', depends='sip', timeout='10m')])]
+    c = use_cluster(Services(make).up().ready('web'))
+    at = c.group('n1', 'web')['current']
+    c.wait('a channel to all', lambda: all(
+        c.cli('n1', '-h', n, 'group', 'list', check=False).returncode == 0 for n in c.names))
+    base = c.config_text('n1')
+    path = f'{c.dir}/new.conf'
+
+    def write(text):
+        with open(path, 'w', encoding='utf-8') as f:
+            f.write(text)
+    # mended: what stops it now is /bin/rm
+    mended = base.replace(f'stop = [ "{c.dir}/svc", "sweb", "stop" ]', f'stop = [ "/bin/rm", "{c.dir}/sweb.on.{at}" ]')
+    write(mended)
+    c.order('sweb', 'stop')
+    began = time.monotonic()
+    c.cli('n1', 'config', 'apply', '--yes', '--stop-groups', path)
+    check(time.monotonic() - began < 60, 'a stop that has failed is not waited for')
+    c.wait_group('n1', 'web', current=[at])
+    c.repair('sweb', 'stop')
+    write(base)
+    c.cli('n1', 'config', 'apply', '--yes', '--stop-groups', path)
+    c.wait_group('n1', 'web', current=[at])
+    c.order('sweb', 'hang-stop')
+    c.cli('n1', 'group', 'stop', 'web')
+    c.wait('the stop to hang', lambda: c.told('sweb')[-1] == (at, 'stop'))
+    write(mended)
+    c.cli('n1', 'config', 'apply', '--yes', '--stop-groups', path)
+    c.wait_group('n1', 'web', 'Offline')
+    check(not c.running('sweb') and not c.running('sip'), 'stopped by the new program')
+    # broken again, and removed
+    write(base)
+    c.cli('n1', 'config', 'apply', '--yes', path)
+    c.cli('n1', 'group', 'start', 'web', at, '--wait')
+    c.cli('n1', 'group', 'stop', 'web')
+    c.wait('the stop to hang', lambda: c.told('sweb')[-1] == (at, 'stop'))
+    write(base.replace(', ' + c.service('sweb', depends='sip', timeout='10m'), ''))
+    refused(c, 'n1', 'config', 'apply', '--yes', '--stop-groups', path, says=f'sweb of group web has not stopped on {at}')
+    c.cli('n1', 'config', 'apply', '--yes', '--stop-groups', '--leave-running', path)
+    c.wait_group('n1', 'web', 'Offline')
+    check(c.running('sweb') == [at] and not c.running('sip'), 'left as it was, and the rest stopped')
+    c.cli('n1', 'group', 'start', 'web', '--wait')

@@ -1,0 +1,84 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The role for Ansible (holdfast-ansible(7)) makes a cluster of fresh machines by the playbook of the package, and changes it, with
+Debian's ansible-core. The machines are namespaces with files of their own; what stands for systemctl there can start holdfastd."""
+import json
+import os
+import re
+
+import pytest
+
+from lib import BIN, TOP, VIP, Cluster, check, sh
+
+pytestmark = pytest.mark.root
+
+SYSTEMCTL = '''#!/bin/sh
+# All that the role and the module of Ansible ask for
+case $1 in
+show) [ -e /run/started ] && echo ActiveState=active || echo ActiveState=inactive; echo LoadState=loaded ;;
+is-active) [ -e /run/started ] ;;
+is-enabled) [ -e /etc/holdfast/enabled ] ;;
+enable) : >/etc/holdfast/enabled ;;
+start) : >/run/started; setsid -f holdfastd >/run/log 2>&1 </dev/null ;;
+*) exit 1 ;;
+esac
+'''
+MACHINE = '''hostname "$1"
+own="$2/$1"
+mkdir -p "$own/etc/holdfast" "$own/var/lib/holdfast"
+: >"$own/etc/resolv.conf" # nobody would answer
+echo "127.0.0.1 localhost $1" >"$own/etc/hosts"
+for part in etc var; do mount -t overlay -o "lowerdir=$own/$part:/$part" none "/$part" || exit; done
+for part in etc/holdfast var/lib/holdfast; do mount --bind "$own/$part" "/$part" || exit; done
+mount -t tmpfs tmpfs /run
+mkdir -p /run/lock
+echo ready
+exec sleep infinity
+'''
+
+
+class Fresh(Cluster):
+    """Machines that have the programs, and nothing else."""
+
+    def make_machine(self, node):
+        machine = self.spawn(node, ['unshare', '--mount', '--uts', 'sh', '-c', MACHINE, 'sh', node, self.dir], f'{node}.machine')
+        sh('ip', '-n', self.ns(node), 'route', 'add', 'default', 'via', '10.90.0.254')
+        self.write(f'{node}.sh', f'#!/bin/sh\nexec nsenter -t {machine.pid} -m -u -n env PATH="{self.dir}/bin:{BIN}:$PATH" /bin/sh "$@"\n')
+        with open(f'{self.dir}/{node}.machine', encoding='ascii') as f:
+            self.wait(f'{node} to be there', lambda: f.read() == 'ready\n' or f.seek(0))
+
+    def write(self, name, text):
+        os.makedirs(os.path.dirname(f'{self.dir}/{name}'), exist_ok=True)
+        with open(f'{self.dir}/{name}', 'w', encoding='ascii') as f:
+            f.write(text)
+        os.chmod(f'{self.dir}/{name}', 0o755)
+
+    def on(self, node, command):
+        return sh(f'{self.dir}/{node}.sh', '-c', command)
+
+    def play(self, *args):
+        """How many changes were told of each machine."""
+        told = sh('ansible-playbook', '-i', f'{self.dir}/inventory.json', f'{TOP}/packaging/ansible/example/site.yml', *args, check=False, env=os.environ | {
+            'ANSIBLE_ROLES_PATH': f'{TOP}/packaging/ansible', 'ANSIBLE_LOCAL_TEMP': f'{self.dir}/tmp', 'ANSIBLE_REMOTE_TEMP': f'{self.dir}/tmp',
+            'ANSIBLE_PIPELINING': '1', 'LC_ALL': 'C.UTF-8', 'ANSIBLE_NOCOLOR': '1', 'ANSIBLE_HOME': f'{self.dir}/home'})
+        why = ''.join(re.findall('fatal: .*', told.stdout))[:2000]
+        check(told.returncode == 0, f'ansible-playbook {" ".join(args)}: {why} {told.stderr[-500:]}')
+        return {n: int(changed) for n, changed in re.findall(r'(?m)^(\w+) +: ok=.* changed=(\d+)', told.stdout)}
+
+
+def test_playbook(use_cluster):
+    """Two fresh machines are a cluster; it changes while it runs; and only what has changed is told as changed."""
+    c = use_cluster(Fresh(nodes=2))
+    c.make_net()
+    c.write('bin/systemctl', SYSTEMCTL)
+    for n in c.names:
+        c.make_machine(n)
+    c.write('inventory.json', json.dumps({'front': {
+        'hosts': {n: {'ansible_connection': 'local', 'ansible_shell_executable': f'{c.dir}/{n}.sh', 'ansible_python_interpreter': '/usr/bin/python3'} for n in c.names},
+        'vars': {'holdfast_package': '', 'holdfast_cluster': 'front', 'holdfast_ip': f'{VIP}/24', 'holdfast_arbiter': '10.90.0.254', 'ansible_become': False}}}))
+    check(all(c.play().values()) and len(c.holders()) == 1, f'{c.holders()} have the address')
+    new = '-eholdfast_more=monitors=({type="ping";name="gateway";addresses="10.90.0.254";});'
+    told = c.play(new)
+    check(sorted(told.values()) == [0, 1], f'a change is told as {told}')
+    check(all('gateway' in c.on(n, 'holdfast monitor list').stdout for n in c.names), 'not every node has the new monitor')
+    told = c.play(new)
+    check(set(told.values()) == {0}, f'the same once more is told as {told}')

@@ -1,0 +1,592 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A PostgreSQL with a synchronous standby (docs/postgres.md): real servers as Debian sets them up, and clients that count rows."""
+import contextlib
+import glob
+import json
+import os
+import random
+import re
+import shutil
+import signal
+import sys
+import time
+
+import pytest
+
+import ledger
+from lib import BIN, VIP, Cluster, Failure, Skipped, check, needs, report, sh
+from power import Powered
+
+pytestmark = pytest.mark.root
+
+PLACES = {'lib': '/var/lib/postgresql', 'etc': '/etc/postgresql', 'sockets': '/run/postgresql', 'log': '/var/log/postgresql'}
+SMALL = {'shared_buffers': '16MB', 'max_wal_size': '16MB', 'min_wal_size': '2MB', 'wal_keep_size': '16MB', 'dynamic_shared_memory_type': 'mmap'}
+
+
+class Databases(Cluster):
+    """n1 and n2 have PostgreSQL installed, each on a small disk of its own; n3 only votes."""
+    PAIR = ('n1', 'n2')
+
+    def __init__(self, **kw):
+        needs('databases')
+        if not shutil.which('pg_createcluster'):
+            raise Skipped('this system does not set PostgreSQL up as Debian does')
+        super().__init__(**{'nodes': 3, 'witnesses': ['n3'], 'groups': '( )', 'extra': 'takeover = "lease";', **kw})
+        self.version = max(int(path.split('/')[4]) for path in glob.glob('/usr/lib/postgresql/*/bin/postgres'))
+        self.ledger = ledger.Ledger()
+        self.disks = []
+        os.chmod(self.dir, 0o711)
+
+    def own_mounts(self, node):
+        binds = ''.join(f'mount --bind {self.dir}/{node}/{name} {place}; ' for name, place in PLACES.items())
+        return f'mkdir -p /run/postgresql; {binds} set -- unshare --ipc "$@";' if node in self.PAIR else ''
+
+    def on(self, node, *args, check=True):
+        """As a person who is logged in there."""
+        return self.run_in(node, 'sh', '-c', f'{self.own_mounts(node)} cd /; exec "$@"', 'sh', *args, check=check)
+
+    def data(self, node):
+        return f'{self.dir}/{node}/lib/{self.version}/main'
+
+    def make_disk(self, path):
+        sh('mount', '-t', 'tmpfs', '-o', 'size=300M', 'postgres', path)
+        self.disks.append(path)
+
+    def install(self, node, settings=SMALL):
+        for name in PLACES:
+            os.makedirs(f'{self.dir}/{node}/{name}')
+            if name == 'lib':
+                self.make_disk(f'{self.dir}/{node}/lib')
+            shutil.chown(f'{self.dir}/{node}/{name}', 'postgres', 'postgres')
+            os.chmod(f'{self.dir}/{node}/{name}', 0o755)
+        options = [word for key, value in settings.items() for word in ('-o', f'{key}={value}')]
+        self.on(node, 'pg_createcluster', '--locale', 'C', '-p', '5432', *options, str(self.version), 'main', '--', '--no-sync',
+                *(['--wal-segsize=1'] if settings else []))
+        self.add_line(node, 'postgresql.conf', f"ledger.node = '{node}'" + ('\nssl = off' if node == 'n2' else ''))
+        sh('sed', '-i', '/^host.*127.0.0.1/d', f'{self.dir}/{node}/etc/{self.version}/main/pg_hba.conf')
+        self.add_line(node, 'pg_hba.conf', 'host postgres postgres 0.0.0.0/0 trust')
+
+    def add_line(self, node, name, line):
+        with open(f'{self.dir}/{node}/etc/{self.version}/main/{name}', 'a', encoding='ascii') as f:
+            f.write(line + '\n')
+
+    def start_own(self, node):
+        """As the package does."""
+        self.on(node, 'pg_ctlcluster', '--skip-systemctl-redirect', str(self.version), 'main', 'start')
+
+    def holdfast(self, node, *args, check=True):
+        return self.on(node, f'{BIN}/holdfast', '--socket', self.socket(node), *args, check=check)
+
+    def set_up(self):
+        for node in self.PAIR:
+            os.makedirs(f'{self.dir}/{node}')
+        self.up(start=False)
+        for node in self.PAIR:
+            self.install(node)
+        for node in self.names:
+            self.start(node)
+        for node in self.names:
+            self.wait_members(node, self.names)
+        return self
+
+    def create(self, *more):
+        said = self.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--yes', *more).stdout
+        self.ask(ledger.Ledger.TABLE)
+        return said
+
+    def write(self):
+        """One client at the floating IP; one on each node, who would find a second primary."""
+        self.ledger.add_writer('client', self.ns('c'), VIP)
+        for node in self.PAIR:
+            self.ledger.add_writer(node, self.ns(node), '127.0.0.1', patience=2, pause=0.1)
+        self.wait_written()
+
+    def change(self, old, new, *more):
+        """Of the configuration in force, which it returns as it was."""
+        with open(f'{self.dir}/n1/conf', encoding='utf-8') as f:
+            text = f.read()
+        with open(f'{self.dir}/next.conf', 'w', encoding='utf-8') as f:
+            f.write(text.replace(old, new))
+        self.cli('n1', 'config', 'apply', f'{self.dir}/next.conf', '--yes', *more)
+        return text
+
+    def ask(self, text, node=None):
+        def answered():
+            try:
+                return [ledger.ask(self.ns(node or 'c'), '127.0.0.1' if node else VIP, text, patience=5)]
+            except OSError as error:
+                if isinstance(error, ledger.Refused) and not re.search('database system is|connection', str(error)):
+                    raise
+                return None
+        return self.wait(f'an answer to {text}', answered)[0]
+
+    def database(self, node):
+        return next(iter((self.status(node) or {}).get('databases', [])), None) or {'status': None, 'copies': [], 'message': None}
+
+    def wait_pair(self, asked=None):
+        """The primary, once all say that its standby has everything."""
+        def whole():
+            told = {(d['status'], d.get('current')) for d in map(self.database, asked or self.names)}
+            return len(told) == 1 and told.copy().pop()[0] == 'Normal' and told.pop()[1]
+        return self.wait('a primary with its standby', whole)
+
+    def wait_written(self, by=PAIR, since=None):
+        since = since or time.monotonic()
+        return self.wait(f'{by} to acknowledge a row', lambda: [r[2] for r in self.ledger.since(since, 'client') if r[2] in by])[0]
+
+    def wait_said(self, node, words):
+        return self.wait(f'{node} to say "{words}"', lambda: [r for r in (self.status(node) or {'verdict': {'reasons': []}})['verdict']['reasons'] if words in r])[0]
+
+    def settle(self):
+        """What the status says is what is: a row is written that the standby has, too."""
+        while True:
+            self.wait_written()
+            primary = self.wait_pair()
+            if self.wait_written() == primary and self.wait_pair() == primary:
+                return primary
+
+    def check_rows(self, what):
+        lost = self.ledger.lost(self.ask)
+        check(not lost, f'{what}: {len(lost)} acknowledged rows are lost: {lost[:5]}')
+
+    def other(self, node):
+        return self.PAIR[node == self.PAIR[0]]
+
+    def processes_of(self, node, name):
+        found = []
+        for pid in sh('ip', 'netns', 'pids', self.ns(node)).stdout.split():
+            with contextlib.suppress(OSError), open(f'/proc/{pid}/comm', encoding='ascii') as f:
+                if f.read().startswith(name):
+                    found.append(int(pid))
+        return found
+
+    def send(self, node, name, number):
+        for pid in self.processes_of(node, name):
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, number)
+
+    def postmaster(self, node):
+        with open(f'{self.data(node)}/postmaster.pid', encoding='ascii') as f:
+            return int(f.readline())
+
+    def power_off(self, node):
+        self.cut(node)
+        self.send(node, '', signal.SIGSTOP)  # so that none sees the other's end
+        while self.processes_of(node, ''):
+            self.send(node, '', signal.SIGKILL)
+        self.agents[node].wait()
+        self.responders[node].wait()
+
+    def kept(self, node):
+        return glob.glob(f'{self.data(node)}.kept-*')
+
+    def log(self, node):
+        with open(f'{self.dir}/{node}.log', encoding='utf-8', errors='replace') as f:
+            return f.read()
+
+    def close(self):
+        self.ledger.close()
+        self.end_all()
+        for path in self.disks:
+            sh('umount', '--lazy', path)
+        super().close()
+
+
+@contextlib.contextmanager
+def pair(**kw):
+    with Databases(**kw) as c:
+        c.set_up()
+        c.create()
+        c.write()
+        yield c
+
+
+def test_postgres_created(use_cluster):
+    """From two servers as installed, one with data, to a pair; planned switches; what is changed while it serves."""
+    c = use_cluster(Databases(witnesses=()))
+    c.set_up()
+    for node in c.PAIR:
+        c.start_own(node)
+    c.ask("CREATE TABLE before AS SELECT 'from before' AS word", 'n1')
+    c.ask("ALTER SYSTEM SET recovery_target_time = '2020-01-01'", 'n1')  # as a restore leaves it: no replay may end there
+    refused = c.holdfast('n1', 'postgres', 'create', '--address', f'{VIP}/24', '--standby', 'n2', check=False)
+    check(refused.returncode and 'restarts as the primary' in refused.stderr and not c.status('n1')['databases'], refused.stderr)
+    said = c.create('--standby', 'n2')
+    check('database db runs on n1, with a synchronous standby on n2' in said, said)
+    check(c.ask('SELECT word FROM before') == ['from before'] and len(c.kept('n2')) == 1 and not c.kept('n1'), 'the data of both are there')
+    with open(f'{c.dir}/n2/etc/{c.version}/main/start.conf', encoding='ascii') as f:
+        check(f.read().split()[-1] == 'manual', 'Debian does not start it any more')
+    check('synchronous standby' in c.holdfast('n2', 'postgres', 'create').stdout, 'once more changes nothing')
+    c.write()
+    source = c.ask('SELECT conninfo FROM pg_stat_wal_receiver', 'n2')[0]
+    check('channel_binding=require' in source, f'the standby would take anybody for the primary: {source}')
+    listed = c.cli('n1', 'postgres', 'list').stdout.split('\n')[1].split()
+    check(listed[:4] == ['db', 'Normal', 'n1', 'n1=complete,n2=complete'] and listed[4].isdigit(), listed)
+    took = []
+    for target in ('n2', 'n1', 'n2'):
+        since = time.monotonic()
+        c.cli('n3', 'group', 'move', 'db', target, '--wait')
+        c.wait_written([target])
+        took.append(c.ledger.longest_wait_ms(since, 'client'))
+        check(c.settle() == target, 'it stays')
+        c.check_rows('a planned switch')
+    check(c.log('n1').count('a new copy') == 0 and c.log('n2').count('a new copy') == 1, 'a switch needs no new copy')
+    # another configuration leaves the servers alone
+    before = [c.postmaster(n) for n in c.PAIR]
+    text = c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1s";')
+    check(len([line for line in text[text.index('groups'):].splitlines() if line.strip()]) <= 12, text)
+    c.settle()
+    check([c.postmaster(n) for n in c.PAIR] == before, 'no server was restarted')
+    with open(f'{c.dir}/next.conf', 'w', encoding='utf-8') as f:
+        f.write(text.replace('[ "n1", "n2" ]', '[ "n1", "n3" ]'))
+    refused = c.cli('n1', 'config', 'apply', f'{c.dir}/next.conf', '--yes', check=False)
+    check(refused.returncode and 'Move it first' in refused.stderr, f'the node of the primary stays in the group: {refused.stderr}')
+    # a standby that hangs, on a node that does not
+    c.send('n1', 'postgres', signal.SIGSTOP)
+    c.wait_said('n3', 'the copy on n1 cannot be used (old')
+    c.wait_written(['n2'])
+    refused = c.cli('n3', 'group', 'move', 'db', 'n1', check=False)
+    check(refused.returncode and 'is not complete' in refused.stderr, refused.stderr)
+    c.send('n1', 'postgres', signal.SIGCONT)
+    c.settle()
+    # a minor upgrade is a restart of one node after the other
+    for node in ('n1', 'n2'):
+        c.cli('n3', 'server', 'stop', node, '--wait', '--yes')
+        c.wait_written([c.other(node)])
+        c.wait('its server to stop', lambda n=node: not c.processes_of(n, 'postgres'))
+        c.cli('n3', 'server', 'start', node, '--wait')
+        c.settle()
+    c.cli('n3', 'resource', 'stop', 'db')
+    c.wait('the status to say that nobody serves', lambda: c.database('n3')['status'] == 'Offline')
+    c.cli('n3', 'group', 'stop', 'db', '--wait')
+    c.wait('both to stop', lambda: not any(c.processes_of(n, 'postgres') for n in c.PAIR))
+    c.cli('n3', 'group', 'start', 'db', '--wait')
+    c.settle()
+    c.check_rows('in the end')
+    report(f'switches cost a client {", ".join(f"{ms:.0f}" for ms in took)} ms; {len(c.ledger.acknowledged)} rows, none lost')
+
+
+@pytest.mark.slow
+def test_postgres_old_data(use_cluster):
+    """The primary loses its power and comes back as a standby. Then only the old copy is there: it waits, says for whom, and obeys a person."""
+    c = use_cluster(pair())
+    c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1h";')
+    c.ask("ALTER SYSTEM SET wal_sender_timeout = 0")
+    c.ask('SELECT pg_reload_conf()')
+    c.settle()
+    c.run_in('n1', 'nft', 'add table inet t; add chain inet t o { type filter hook output priority 0; }; add rule inet t o ip daddr 10.90.0.2 tcp sport 5432 drop')
+    with contextlib.suppress(TimeoutError):  # written, and never acknowledged: this is what is rewound
+        ledger.ask(c.ns('n1'), '127.0.0.1', 'INSERT INTO ledger VALUES (-1)', patience=0.3)
+    c.power_off('n1')
+    c.wait_written(['n2'])
+    c.check_rows('the primary has lost its power')
+    c.boot('n1')
+    check(c.settle() == 'n2' and 'pg_rewind from n2' in c.log('n1') and 'a new copy' not in c.log('n1'), 'it is rewound')
+    check(c.ask('SELECT count(*) FROM ledger WHERE n = -1', 'n1') == ['0'], 'what was never acknowledged is gone')
+    # n2 goes on alone, then only n1 is there
+    c.power_off('n1')
+    c.wait_said('n3', 'n1')
+    c.wait_written(['n2'])
+    c.ask('INSERT INTO ledger VALUES (-2)')
+    c.power_off('n2')
+    c.power_off('n3')
+    since = time.monotonic()
+    c.boot('n1')
+    c.boot('n3')
+    said = c.wait_said('n1', 'n2 has newer data')
+    check('holdfast postgres promote db n1 --accept-data-loss' in said, said)
+    check(c.ask('SELECT pg_is_in_recovery()', 'n1') == ['t'] and not c.ledger.since(since, 'client'), 'old data are not served')
+    refused = c.cli('n1', 'postgres', 'promote', 'db', 'n1', check=False)
+    check(refused.returncode and 'would be lost' in refused.stderr, refused.stderr)
+    c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss', '--wait')
+    c.wait_written(['n1'])
+    c.boot('n2')
+    check(c.settle() == 'n1' and len(c.kept('n2')) == 2, f'the newer data are kept: {c.kept("n2")}')
+    check(c.ask('SELECT count(*) FROM ledger WHERE n = -2', 'n2') == ['0'], 'and the standby has those that were chosen')
+
+
+@pytest.mark.slow
+def test_postgres_no_connections(use_cluster):
+    """The primary starts again, and then takes no connection, as on a full disk: the standby takes over."""
+    c = use_cluster(pair())
+    node = c.settle()
+    c.add_line(node, 'postgresql.conf', "session_preload_libraries = 'missing'")
+    since = time.monotonic()
+    os.kill(c.postmaster(node), signal.SIGKILL)
+    c.wait_written([c.other(node)])
+    took = c.ledger.longest_wait_ms(since, 'client')
+    c.wait_said('n3', 'takes no connections')
+    c.add_line(node, 'postgresql.conf', "session_preload_libraries = ''")
+    os.kill(c.postmaster(node), signal.SIGHUP)
+    c.settle()
+    c.check_rows('in the end')
+    report(f'rows were written again after {took:.0f} ms')
+
+
+@pytest.mark.slow
+def test_postgres_half_record(use_cluster):
+    """The log of the former primary ends in the middle of a record, a segment beyond that of the new one, to which nobody writes."""
+    c = use_cluster(Databases())
+    c.set_up()
+    c.create()
+    c.change('type = "postgres";', 'type = "postgres"; standby_timeout = "1h";')
+    c.ask('CHECKPOINT')
+    c.wait('all to be replayed', lambda: c.ask('SELECT replay_lsn = pg_current_wal_insert_lsn() FROM pg_stat_replication') == ['t'])
+    c.wait_pair()
+    c.run_in('n1', 'nft', 'add table inet t; add chain inet t o { type filter hook output priority 0; }; add rule inet t o ip daddr 10.90.0.2 tcp sport 5432 drop')
+    last = c.ask('SELECT pg_walfile_name(pg_current_wal_insert_lsn())')[0]
+    c.ask("SELECT pg_logical_emit_message(false, 'long', repeat('x', 5000000))")
+    c.power_off('n1')
+    later = sorted(path for path in glob.glob(f'{c.data("n1")}/pg_wal/{last[:8]}????????????????') if os.path.basename(path) > last)
+    for path in later[1:]:  # as if its disk had been full there
+        os.unlink(path)
+    c.ask('INSERT INTO ledger VALUES (1)')
+    c.boot('n1')
+    check(c.wait_pair() == 'n2' and 'a new copy' not in c.log('n1'), 'it follows with the data that it has')
+    c.wait('it to have the row', lambda: c.ask('SELECT n FROM ledger', 'n1') == ['1'])
+
+
+@pytest.mark.slow
+def test_postgres_repaired(use_cluster):
+    """What people and disks do to the copies, and what the cluster forgets."""
+    c = use_cluster(Databases())
+    c.set_up()
+    for node in c.PAIR:  # as if clients had taken all connections
+        c.add_line(node, 'postgresql.conf', 'superuser_reserved_connections = 99')
+    c.start_own('n2')
+    c.ask('CREATE DATABASE theirs', 'n2')
+    creation = c.spawn('n1', ['sh', '-c', f'{c.own_mounts("n1")} exec "$@"', 'sh', f'{BIN}/holdfast', '--socket', c.socket('n1'),
+                              'postgres', 'create', '--address', f'{VIP}/24', '--yes'], 'creation.log')
+    c.wait_said('n3', 'has other databases')
+    check(c.ask("SELECT count(*) FROM pg_database WHERE datname = 'theirs'", 'n2') == ['1'], 'its server runs on')
+    c.ask('DROP DATABASE theirs', 'n2')
+    check(creation.wait() == 0, c.log('creation'))
+    c.ask(ledger.Ledger.TABLE)
+    c.write()
+    # U22: the standby is back while the checkpointer is busy
+    c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+    c.wait_written()
+    c.wait('it to go on alone', lambda: c.ask('SHOW synchronous_standby_names') == [''])
+    c.ask('CHECKPOINT')
+    checkpointer = int(c.ask("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")[0])
+    os.kill(checkpointer, signal.SIGSTOP)
+    c.cli('n3', 'server', 'start', 'n2', '--wait')
+    c.wait('the server to call it synchronous', lambda: c.ask('SELECT sync_state FROM pg_stat_replication') == ['quorum'])
+    c.wait('a checkpoint to be waited for', lambda: c.ask("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'CheckpointStart'"))
+    check(c.database('n1')['status'] == 'Caution', c.database('n1'))
+    os.kill(checkpointer, signal.SIGCONT)
+    c.settle()
+    # it was away for more log than is kept
+    c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+    for _ in range(3):
+        c.ask("SELECT pg_logical_emit_message(true, 'fill', repeat('x', 15000000))")
+        c.ask('CHECKPOINT')
+    c.cli('n3', 'server', 'start', 'n2', '--wait')
+    c.settle()
+    check(c.log('n2').count('a new copy') == 2, 'it has got a new copy')
+    # a person empties the standby while it runs
+    sh('find', c.data('n2'), '-mindepth', '1', '-not', '-name', 'postmaster.pid', '-delete', check=False)
+    c.wait('that to be seen', lambda: 'removed or replaced while PostgreSQL ran' in c.log('n2'))
+    c.wait('a new copy', lambda: c.log('n2').count('a new copy') == 3)
+    c.settle()
+    kept = len(c.kept('n2'))
+    # a tool that manages configurations writes pg_hba.conf anew
+    with open(f'{c.dir}/n1/etc/{c.version}/main/pg_hba.conf', 'w', encoding='ascii') as f:
+        f.write('host postgres postgres 0.0.0.0/0 trust\n')
+    c.ask('SELECT pg_reload_conf()')
+    c.wait('our lines to be back', lambda: c.ask("SELECT count(*) FROM pg_hba_file_rules WHERE auth_method IN ('peer', 'scram-sha-256')") == ['3'])
+    c.ask("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'holdfast%'")
+    c.settle()
+    # a person promotes the standby, and overrules our settings
+    with contextlib.suppress(OSError):
+        ledger.ask(c.ns('n2'), '127.0.0.1', 'SELECT pg_promote(false)')
+    c.wait('it to be replaced', lambda: len(c.kept('n2')) == kept + 1)
+    c.settle()
+    c.ask("ALTER SYSTEM SET synchronous_standby_names = 'another'")
+    c.ask('SELECT pg_reload_conf()')
+    c.wait('that to be undone', lambda: c.ask("SELECT count(*) FROM pg_file_settings WHERE setting = 'another'") == ['0'])
+    c.settle()
+    # a backup is restored, as the manual says
+    c.cli('n3', 'group', 'stop', 'db', '--wait')
+    c.wait('both to stop', lambda: all(copy['state'] != 'complete' for copy in c.database('n3')['copies']) and
+           not any(c.processes_of(n, 'holdfast-keeper') for n in c.PAIR))
+    sh('cp', '-a', c.data('n1'), f'{c.data("n1")}.backup')
+    for node in c.PAIR:
+        shutil.rmtree(c.data(node))
+    os.rename(f'{c.data("n1")}.backup', c.data('n1'))
+    c.cli('n3', 'group', 'start', 'db')
+    c.wait_said('n1', 'the data on n1 were replaced')
+    c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
+    c.settle()
+    # it becomes another database, as by a major upgrade, and nobody's data are chosen without a question
+    with open(f'{c.dir}/n1/conf', encoding='utf-8') as f:
+        c.change(re.search(r' id = \d+;', f.read())[0], '', '--stop-groups')
+    c.wait('both copies to be looked at', lambda: [copy['state'] for copy in c.database('n2')['copies']] == ['old', 'old'])
+    refused = c.holdfast('n2', 'postgres', 'create', check=False)
+    check(refused.returncode and 'will have the data of n2' in refused.stderr, refused.stderr)
+    c.holdfast('n1', 'postgres', 'create', '--yes')
+    c.settle()
+    # all state directories are lost while both copies are the same
+    c.cli('n3', 'group', 'stop', 'db', '--wait')
+    with open(f'{c.data("n1")}.holdfast', encoding='ascii') as f:
+        same = f.read().startswith('whole')  # else n2 has stopped first
+    for node in c.names:
+        c.power_off(node)
+        shutil.rmtree(f'{c.dir}/{node}/state')
+        os.mkdir(f'{c.dir}/{node}/state')
+    for node in c.names:
+        c.boot(node)
+    if not same:
+        c.wait_said('n1', 'no node remembers')
+        c.cli('n1', 'postgres', 'promote', 'db', 'n1', '--accept-data-loss')
+    c.settle()
+    c.check_rows('in the end')
+
+
+class FencedDatabases(Databases, Powered):
+    """Two nodes alone, which switch each other off."""
+
+    def __init__(self, **kw):
+        super().__init__(nodes=2, witnesses=(), extra='', **kw)
+
+
+@pytest.mark.slow
+def test_postgres_fenced(use_cluster):
+    c = use_cluster(FencedDatabases())
+    c.set_up()
+    c.create()
+    c.write()
+    for role in ('primary', 'standby'):
+        c.wait('all devices to be checked', lambda: all(f['check'] != 'Unknown' for n in c.names for f in (c.status(n) or {'fencing': [{'check': 'Unknown'}]})['fencing']))
+        primary = c.settle()
+        node = primary if role == 'primary' else c.other(primary)
+        c.die(node)
+        c.wait_written([c.other(node)])
+        c.check_rows(f'the {role} has died')
+        c.wait('it to be switched', lambda n=node: c.power_log(n)[-1][1] != 'crash')
+        if c.power_log(node)[-1][1] == 'off':
+            c.come_up_now(node)
+    c.settle()
+    c.check_rows('in the end')
+    report(f'{len(c.ledger.acknowledged)} rows, none lost')
+
+
+# ---- faults by chance ----
+
+def fault_power(c, node):
+    c.power_off(node)
+    yield
+    c.boot(node)
+
+
+def fault_power_in_switch(c, node):
+    """Of the node that gives the database up, or of the one that gets it."""
+    c.cli('n3', 'group', 'move', 'db', c.other(c.database('n3')['current']))
+    time.sleep(random.random() * 0.4)
+    yield from fault_power(c, node)
+
+
+def fault_freeze(c, node):
+    c.frozen = True
+    c.block(node)
+    c.send(node, '', signal.SIGSTOP)
+    yield
+    c.block(node, False)
+    c.send(node, '', signal.SIGCONT)
+
+
+def fault_cut(c, node):
+    c.block(node)
+    yield
+    c.block(node, False)
+
+
+def fault_one_way(c, node):
+    c.run_in(node, 'nft', 'add table inet t; add chain inet t i { type filter hook input priority 0; }; add rule inet t i iifname != lo drop')
+    yield
+    c.run_in(node, 'nft', 'delete table inet t')
+
+
+def fault_replication_cut(c, node):
+    c.run_in(node, 'nft', f'add table inet t; add chain inet t i {{ type filter hook input priority 0; }}; add rule inet t i ip saddr {c.address(c.other(node), 0)} meta l4proto tcp drop')
+    yield
+    c.run_in(node, 'nft', 'delete table inet t')
+
+
+def fault_full_disk(c, node):
+    """Until the server has run into it."""
+    pid = c.postmaster(node)
+    sh('dd', 'if=/dev/zero', f'of={c.dir}/{node}/lib/full', 'bs=1M', check=False)
+
+    def ended():
+        with contextlib.suppress(OSError):
+            ledger.ask(c.ns('c'), VIP, "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 3000000))", patience=1)
+        return pid not in c.processes_of(node, 'postgres')
+    c.wait('the server to end', ended)
+    yield
+    os.unlink(f'{c.dir}/{node}/lib/full')
+
+
+def fault_agent_killed(c, node):
+    c.kill_agent(node)
+    yield
+    c.start(node)
+
+
+def fault_agent_hangs(c, node):
+    """Its server goes on, and takes clients of its own node."""
+    c.block(node)
+    c.signal(node, signal.SIGSTOP, tree=False)
+    yield
+    c.block(node, False)
+    c.signal(node, signal.SIGCONT, tree=False)
+
+
+def fault_server_killed(c, node):
+    os.kill(c.postmaster(node), signal.SIGKILL)
+    yield
+
+
+def fault_keeper_killed(c, node):
+    c.send(node, 'holdfast-keeper', signal.SIGKILL)
+    yield
+
+
+FAULTS = [f for name, f in globals().items() if name.startswith('fault_' + os.environ.get('ONLY', ''))]
+
+
+@pytest.mark.slow
+def test_postgres_faults(use_cluster):
+    """Each kind of fault, of the primary or the standby: rows are written again while it lasts, and none is lost. FAULTS=200 for more, ONLY=cut for one kind."""
+    seed = int(os.environ.get('SEED') or random.randrange(1 << 30))
+    chance, count = random.Random(seed), int(os.environ.get('FAULTS') or 0)
+    faults = [chance.choice(FAULTS) for _ in range(count)] or FAULTS
+    waits = {}
+    c = use_cluster(pair(extra='takeover = "lease"; stall_timeout = "1s"; flap_limit = 8; flap_window = "5s";'))
+    for i, fault in enumerate(faults):
+        primary = c.settle()
+        node = primary if chance.random() < 0.7 else c.other(primary)
+        what = f'{fault.__name__[6:]} of the {"primary" if node == primary else "standby"}'
+        try:
+            if fault in (fault_server_killed, fault_keeper_killed, fault_full_disk):  # earlier losses would count
+                c.cli('n3', 'group', 'start', 'db')
+            steps, since = fault(c, node), time.monotonic()
+            next(steps)
+            if chance.random() < 0.8 or not count:  # else it is over before anything was done about it
+                c.wait_written(since=time.monotonic() + 0.05)
+                waits.setdefault(what, []).append(c.ledger.longest_wait_ms(since, 'client'))
+                c.check_rows('while it lasts')
+            else:
+                time.sleep(chance.random())
+            next(steps, None)
+            c.settle()
+            c.check_rows('afterwards')
+        except (Failure, OSError) as error:
+            raise Failure(f'SEED={seed}, fault {i + 1}, {what}: {error}; {json.dumps(c.database("n3"))}') from error
+        if count:
+            print(f'{i + 1} of {count}: {what}', file=sys.stderr)
+    for node in c.PAIR:
+        c.wait(f'{node} to have all rows', lambda n=node: not c.ledger.lost(lambda text: c.ask(text, n)))
+    check(len(c.kept('n1')) == 0 and len(c.kept('n2')) == 1, 'no copy was ever ahead of the primary')
+    figures = ''.join(f'\n    {what:34} {len(ms):3} times, median {sorted(ms)[len(ms) // 2]:5.0f} ms, longest {max(ms):5.0f} ms' for what, ms in sorted(waits.items()))
+    report(f'{len(faults)} faults, {len(c.ledger.acknowledged)} acknowledged rows, none lost' + (figures if count else ''))

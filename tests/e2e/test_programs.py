@@ -1,0 +1,185 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What the programs of resources leave running: daemons in sessions of their own."""
+import os
+import signal
+
+import pytest
+
+from lib import check
+from test_groups import Services, group
+
+pytestmark = pytest.mark.netns
+
+# NAME DIR start|stop|late|leave: "late" comes up only after its time limit, "leave" stops nothing
+DAEMON = """#!/bin/sh
+node=$(ip -4 -o addr show eth0 | sed -n '1s/.*inet 10[.]90[.]0[.]\\([0-9]*\\)[/].*/\\1/p')
+run="setsid sh -c 'echo \\$\\$ > $2/$1.new.n$node; mv $2/$1.new.n$node $2/$1.pid.n$node; exec sleep 1000'"
+case $3 in
+start)
+	if [ -e $2/$1.late ]; then setsid sh -c "sleep 2; $run" & sleep 600; fi
+	rm -f $2/$1.pid.n$node; eval "$run &"
+	while ! [ -e $2/$1.pid.n$node ]; do sleep 0.02; done ;;
+esac
+exit 0
+"""
+
+
+def daemon(c, name, extra=''):
+    path = f'{c.dir}/daemon'
+    with open(path, 'w', encoding='ascii') as f:
+        f.write(DAEMON)
+    os.chmod(path, 0o755)
+    verbs = ' '.join(f'{v} = [ "{path}", "{name}", "{c.dir}", "{v}" ];' for v in ('start', 'stop'))
+    return f'{{ type = "exec"; name = "{name}"; {verbs} start_timeout = "1s"; stop_timeout = "20s"; {extra} }}'
+
+
+def alive(c, name):
+    """The nodes where its daemon runs, each with the process."""
+    found = {}
+    for n in c.names:
+        try:
+            with open(f'{c.dir}/{name}.pid.{n}', encoding='ascii') as f:
+                pid = int(f.read())
+            with open(f'/proc/{pid}/stat', encoding='ascii') as f:
+                if f.read().rpartition(')')[2].split()[0] != 'Z':
+                    found[n] = pid
+        except (OSError, ValueError):
+            pass
+    return found
+
+
+def waiting(c, name):
+    """Processes that are about to become its daemon."""
+    found = []
+    for pid in filter(str.isdigit, os.listdir('/proc')):
+        try:
+            with open(f'/proc/{pid}/cmdline', 'rb') as f:
+                if f'{c.dir}/{name}.new'.encode() in f.read():
+                    found.append(pid)
+        except OSError:
+            pass
+    return found
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_daemons(use_cluster):
+    """Watched without a word in the configuration, also by the next agent; gone with a stop; never late."""
+    c = use_cluster(Services(lambda c: [group('app', [daemon(c, 'db')], extra='failback = "manual";')]))
+    c.up()
+    c.ready('app')
+    check(list(alive(c, 'db')) == ['n1'], f'it runs on n1 alone: {alive(c, "db")}')
+    first = alive(c, 'db')['n1']
+    c.kill_agent('n1')
+    c.start('n1')
+    c.wait_members('n1', c.names)
+    c.wait_group('n2', 'app', current=['n1'])
+    check(alive(c, 'db') == {'n1': first}, 'a killed agent leaves it alone')
+    os.kill(first, signal.SIGKILL)
+    c.wait('the end of its only process to be noticed', lambda: c.events('n2', 'resource-lost'))
+    c.wait_group('n2', 'app')
+    owner = c.group('n2', 'app')['current']
+    check(list(alive(c, 'db')) == [owner], f'it runs again: {alive(c, "db")}')
+    # its stop program does nothing
+    c.cli('n2', 'group', 'stop', 'app', '--wait')
+    check(not alive(c, 'db'), 'nothing is left of it')
+    c.wait('it to be said', lambda: any('left running were ended' in e['text'] for e in c.events('n2', 'resource-offline')))
+    # it comes up after the time limit of its start, in a session of its own
+    open(f'{c.dir}/db.late', 'w', encoding='ascii').close()
+    c.cli('n2', 'group', 'start', 'app')
+    c.wait('all to have failed', lambda: c.events('n2', 'final-action'))
+    check(not waiting(c, 'db'), 'nothing comes up later')
+    os.unlink(f'{c.dir}/db.late')
+    c.cli('n2', 'group', 'start', 'app', '--wait')
+    check(len(alive(c, 'db')) == 1, f'it runs once: {alive(c, "db")}')
+
+
+NOTIFY = """#!/bin/sh
+echo "$HOLDFAST_GROUP $HOLDFAST_NODE $HOLDFAST_FROM>$HOLDFAST_TO $HOLDFAST_REASON $HOLDFAST_OWNER" >> DIR/told
+[ "$HOLDFAST_NODE" = n2 ] && exit 3
+[ "$HOLDFAST_NODE" = n3 ] && { setsid sleep 600 & sleep 600; }
+exit 0
+"""
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_notified(use_cluster):
+    """Told of each change, in order; one that fails or hangs holds up nothing."""
+    def make(c):
+        with open(f'{c.dir}/notify', 'w', encoding='ascii') as f:
+            f.write(NOTIFY.replace('DIR', c.dir))
+        os.chmod(f'{c.dir}/notify', 0o755)
+        return [group('app', [c.service('sapp')], extra=f'notify = [ "{c.dir}/notify" ]; notify_timeout = "1s";')]
+
+    def told(c, node):
+        with open(f'{c.dir}/told', encoding='ascii') as f:
+            return [line.split()[2:] for line in f if line.split()[1] == node]
+    c = use_cluster(Services(make))
+    c.up()
+    c.ready('app')
+    c.cli('n1', 'group', 'move', 'app', 'n2', '--wait')
+    c.cli('n1', 'group', 'move', 'app', 'n1', '--wait')
+    c.wait('n1 to be told', lambda: [t[0] for t in told(c, 'n1')][-2:] == ['online>standby', 'standby>online'])
+    check(told(c, 'n1')[-3][0].endswith('>online'), told(c, 'n1'))
+    check(told(c, 'n1')[-1][1:] == ['admin', 'n1'], told(c, 'n1'))
+    c.wait('the failures to be said', lambda: {e['node'] for e in c.events('n1', 'notify-failed')} == {'n2', 'n3'})
+    texts = ' '.join(e['text'] for e in c.events('n1', 'notify-failed'))
+    check('exit status 3' in texts and 'aborted after 1s' in texts, texts)
+    c.block('n1')
+    c.wait('n1 to know that it cannot have it', lambda: told(c, 'n1')[-1][0].endswith('>unavailable'))
+    check(told(c, 'n1')[-1][1] == 'no-quorum', told(c, 'n1'))
+
+
+class OwnFiles(Services):
+    """What a node sees as DIR/here is its own."""
+
+    def own_mounts(self, node):
+        os.makedirs(f'{self.dir}/here', exist_ok=True)
+        return f'mount --bind {self.dir}/{node} {self.dir}/here;'
+
+
+def dummy(c, name):
+    return f'{{ type = "ocf"; name = "{name}"; agent = "heartbeat:Dummy"; parameters = {{ state = "{c.dir}/here/{name}"; }}; }}'
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_unmanaged_service_on_new_node(use_cluster):
+    """What ran before it was configured goes on where it is."""
+    names = ['one', 'two', 'three']
+    c = use_cluster(OwnFiles(lambda c: [group('app', [c.service('sapp')])]))
+    c.up()
+    c.ready('app')
+    for n in names:
+        open(f'{c.dir}/n3/{n}', 'w', encoding='ascii').close()
+    born = [os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names]
+    text = c.config_text('n1').replace('groups = (', 'groups = ( ' + ''.join(group(n, [dummy(c, n)]) + ', ' for n in names), 1)
+    c.apply(text)
+    for n in names:
+        c.wait_group('n1', n, current=['n3'])
+    check([os.stat(f'{c.dir}/n3/{n}').st_mtime_ns for n in names] == born, 'they were started anew')
+    check(not c.events('n1', 'resource-stopping'), 'something was stopped')
+    # it becomes another thing, which runs elsewhere
+    open(f'{c.dir}/n2/four', 'w', encoding='ascii').close()
+    c.apply(text.replace('/here/one"', '/here/four"'), '--stop-groups')
+    c.wait_group('n1', 'one', current=['n2'])
+
+
+def test_unmanaged_service(use_cluster):
+    """Started by somebody else before the agents: the best copy goes on, the other one is stopped."""
+    def make(c):
+        return [group('app', [dummy(c, 'dummy')])]
+    c = use_cluster(OwnFiles(make))
+    c.up(start=False)
+    states = {n: f'{c.dir}/{n}/dummy' for n in c.names}
+    for n in ('n2', 'n3'):
+        open(states[n], 'w', encoding='ascii').close()
+    born = os.stat(states['n2']).st_mtime_ns
+    for n in c.names:
+        c.start(n)
+    c.wait_group('n1', 'app', current=['n2'])
+    c.wait('the other to be stopped', lambda: not os.path.exists(states['n3']))
+    check(os.stat(states['n2']).st_mtime_ns == born and not os.path.exists(states['n1']), 'it has gone on')
+    c.wait('both to be said', lambda: {e['node'] for e in c.events('n1', 'resource-found')} == {'n2', 'n3'})
+    c.wait('only the other one to be stopped', lambda: [e['node'] for e in c.events('n1', 'resource-stopping')] == ['n3'])

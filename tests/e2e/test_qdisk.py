@@ -1,0 +1,447 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Two nodes with a quorum disk (docs/disk.md), which run a program: takeover by lease, a watchdog on each node, no fencing and no
+risk accepted. Whatever is lost, exactly one node runs it.
+
+Both have a loop device of their own over one file. A disk that hangs is a `holdfast-disk quorum` that does not run.
+"""
+import contextlib
+import os
+import re
+import shutil
+import signal
+import time
+
+import pytest
+
+from lib import BIN, SETTLE, Cluster, check, never_two, other, report, sh
+from power import Powered
+from test_fencing import come_back, ready, taken_over, watched
+from test_watchdog import Watched
+
+pytestmark = pytest.mark.root
+
+TIMEOUT = 1  # seconds, of the disk
+
+
+class WithDisk:
+    """One more link for a cluster, over which a half of it can get a vote."""
+
+    def prepare_disk(self):
+        """In memory: the disk of a busy machine may need longer than `timeout` for a write, and then it is lost, rightly."""
+        file = f'/dev/shm/{os.path.basename(self.dir)}.disk'
+        sh('truncate', '-s', '16M', file)
+        self.loops = {}
+        for n in self.names:  # each opens it for itself alone
+            self.loops[n] = sh('losetup', '-f', '--show', file).stdout.strip()
+        os.unlink(file)  # it goes with the last of them
+        told = sh(os.path.join(BIN, 'holdfast'), 'disk', 'init', '--cluster', 'e2e', self.loops['n1']).stdout
+        self.id = re.search(r'id = "([0-9a-f]{16})"', told).group(1)
+
+    def config_text(self, node):
+        return (super().config_text(node) +
+                f'quorum_disk = {{ device = "{self.loops[node]}"; id = "{self.id}"; timeout = "{self.DISK_TIMEOUT}s"; }};\n')
+
+    def close(self):
+        self.end_all()
+        while self.loops:
+            sh('losetup', '-d', self.loops.popitem()[1], check=False)
+        super().close()
+
+    def disk(self, node):
+        return (self.status(node) or {}).get('quorum_disk') or {}
+
+    def wait_disk(self):
+        """An owner that has not read it yet may lose the vote to the other one."""
+        self.wait('all to use the disk', lambda: all(self.disk(n).get('status') == 'Normal' for n in self.names))
+
+
+class Addresses(WithDisk, Cluster):
+    """They run a floating IP, whose lease the kernel keeps."""
+    DISK_TIMEOUT = 5
+
+    def __init__(self, nodes=2):
+        self.loops = {}
+        super().__init__(nodes=nodes, extra='startup_wait = "2s";')
+        self.prepare_disk()
+
+    def split(self, here):
+        """The switch lets nothing pass between these nodes and the others; [] ends that."""
+        pairs = [(a, b) for a in self.names for b in self.names if here and (a in here) != (b in here)]
+        rules = ''.join(f'iifname "p{a}-0" oifname "p{b}-0" drop\n' for a, b in pairs)
+        sh('ip', 'netns', 'exec', self.ns('sw'), 'nft', '-f', '-', input=f'''table bridge apart
+delete table bridge apart
+table bridge apart {{
+chain dropped {{
+type filter hook forward priority 0
+{rules}}}
+}}
+''')
+
+
+class Fenced(WithDisk, Powered):
+    """A floating IP, and takeover only from a node that is confirmed off."""
+    DISK_TIMEOUT = 1
+
+    def __init__(self):
+        self.loops = {}
+        super().__init__()
+        self.prepare_disk()
+
+
+class Halves(WithDisk, Watched):
+    DISK_TIMEOUT = TIMEOUT
+
+    def __init__(self):
+        self.loops = {}
+        super().__init__(nodes=2)
+        self.prepare_disk()
+
+    # ---- faults ----
+    def lose(self, node):
+        """The machine, with what runs on it."""
+        self.power_off(node)
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(f'{self.dir}/svc.on.{node}')
+
+    def hang_disk(self, node, hangs=True):
+        for pid in self.tree(node):
+            with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
+                if b'\0quorum\0' in f.read():
+                    os.kill(pid, signal.SIGSTOP if hangs else signal.SIGCONT)
+
+    # ---- looking ----
+    def state_of(self, node, at):
+        return next(s['state'] for s in self.status(at)['servers'] if s['name'] == node)
+
+    def whole(self):
+        """The node that runs the program, when all is well."""
+        def so():
+            told = [self.status(n) for n in self.names]
+            good = all(s and s.get('view') and len(s['view']['members']) == 2 and s['quorum_disk']['status'] == 'Normal' and
+                       not s['quorum_disk']['voted_for'] and s['groups'][0]['status'] == 'Online' for s in told)
+            return good and len(self.running('svc')) == 1 and self.running('svc')[0]
+        return self.wait('all to be well', so)
+
+    def taken_by(self, node):
+        """How long that took."""
+        start = time.monotonic()
+        self.wait(f'{node} alone to run it', lambda: self.running('svc') == [node])
+        return time.monotonic() - start
+
+    def stays(self, owner, seconds):
+        """For so long it runs on, never restarted."""
+        before, end = self.told('svc'), time.monotonic() + seconds
+        while time.monotonic() < end:
+            check(self.running('svc') == [owner] and self.told('svc') == before, f'{self.running("svc")}: {self.told("svc")}')
+            time.sleep(0.05)
+
+    def finish(self):
+        check(not self.doubles(), f'it ran twice: {self.told("svc")}')
+
+
+def test_qdisk_power_loss(use_cluster):
+    """Either machine loses its power; the one that is left has the vote of the disk."""
+    c = use_cluster(Halves().up())
+    owner = c.whole()
+    spare = other(c, owner)
+    before = c.told('svc')
+    c.lose(spare)
+    c.wait('the vote of the disk', lambda: c.disk(owner).get('vote') and c.status(owner)['quorate'])
+    c.stays(owner, 2 * TIMEOUT)
+    check(c.told('svc') == before, 'it was restarted')
+    c.boot(spare)
+    check(c.whole() == owner, 'it moved')
+    told = c.cli(spare, 'simulate', '--down', owner, check=False).stdout
+    row = next((line.split() for line in told.splitlines() if line.startswith('g ')), None)
+    check(row and row[1:3] == [owner, spare], f'simulated: {told}')
+    c.lose(owner)
+    took = c.taken_by(spare)
+    told = c.cli(spare, 'explain', 'g').stdout
+    check('quorum disk' in told, told)
+    c.boot(owner)
+    check(c.whole() == spare, 'it moved')
+    c.finish()
+    report(f'taken over after {took:.1f} s')
+
+
+@pytest.mark.slow
+def test_qdisk_hang(use_cluster):
+    """An agent that hangs, or was killed and does not come back: the watchdog resets its machine before the other one begins."""
+    c = use_cluster(Halves().up())
+    times = []
+    for fault in (c.freeze, c.kill_agent):
+        owner = c.whole()
+        c.device = c.devices[owner]
+        fault(owner)
+        c.wait_reset()
+        check(c.running('svc') == [owner], 'the other one was earlier')
+        c.lose(owner)
+        times.append(f'{c.taken_by(other(c, owner)):.1f} s')
+        c.boot(owner)
+    c.finish()
+    report(f'taken over {" and ".join(times)} after the reset')
+
+
+@pytest.mark.slow
+def test_qdisk_partition(use_cluster):
+    """The interconnect fails: who runs the program goes on, and each says that the other one runs."""
+    c = use_cluster(Halves().up())
+    owner = c.whole()
+    spare = other(c, owner)
+    before = c.told('svc')
+    c.block(owner)
+    c.wait('the vote of the disk', lambda: c.disk(owner).get('vote'))
+    for n in c.names:
+        c.wait(f'{n} to say that the other one is cut off', lambda n=n: c.state_of(other(c, n), at=n) == 'cut-off')
+    c.stays(owner, 3 * TIMEOUT)
+    told = c.cli(spare, 'status', check=False)
+    check(told.returncode == 3 and f'{owner} has the vote of the quorum disk' in told.stdout, told.stdout)
+    check(f'node {spare} runs, but is cut off' in c.cli(owner, 'status', check=False).stdout, 'not told by the owner')
+    c.block(owner, False)
+    check(c.whole() == owner and c.told('svc') == before, 'it moved')
+    c.finish()
+
+
+@pytest.mark.slow
+@pytest.mark.serial
+def test_qdisk_lost(use_cluster):
+    """The disk hangs for both: nothing moves, no heartbeat is late, and it is said."""
+    c = use_cluster(Halves().up())
+    owner = c.whole()
+    late = {n: c.status(n)['counters']['loop_late_us_max'] for n in c.names}
+    for n in c.names:
+        c.hang_disk(n)
+    for n in c.names:
+        c.wait(f'{n} to say it', lambda n=n: c.disk(n).get('status') == 'Error' and c.events(n, 'disk-lost'))
+    c.stays(owner, 3 * TIMEOUT)
+    told = c.cli(owner, 'status', check=False)
+    check(told.returncode == 3 and 'cannot use the quorum disk' in told.stdout, told.stdout)
+    check(not c.events(owner, 'node-silent'), 'a heartbeat was missed')
+    later = max(c.status(n)['counters']['loop_late_us_max'] - late[n] for n in c.names)
+    for n in c.names:
+        c.hang_disk(n, False)
+    check(c.whole() == owner and c.events(owner, 'disk-back'), 'it moved')
+    c.finish()
+    report(f'it stayed; the loop was at most {later / 1000:.1f} ms later than before')
+
+
+@pytest.mark.slow
+def test_qdisk_lost_then_partition(use_cluster):
+    """Who runs the program loses the disk, then the other node: it stops, and the other one takes over."""
+    c = use_cluster(Halves().up())
+    owner = c.whole()
+    spare = other(c, owner)
+    c.hang_disk(owner)
+    c.wait('it to be said', lambda: c.disk(owner).get('status') == 'Error')
+    c.wait('the other one to say it too', lambda: f'node {owner} does not write to the quorum disk' in
+           c.cli(spare, 'status', check=False).stdout)
+    c.block(owner)
+    took = c.taken_by(spare)
+    c.hang_disk(owner, False)
+    c.stays(spare, 2 * TIMEOUT)
+    c.block(owner, False)
+    check(c.whole() == spare, 'it moved')
+    c.finish()
+    report(f'taken over after {took:.1f} s')
+
+
+@pytest.mark.slow
+def test_qdisk_boot(use_cluster):
+    """Both at once; then one alone, after the other one has died with the vote: it waits, and knows what was decided without it."""
+    c = use_cluster(Halves().up())
+    c.whole()
+    for n in c.names:
+        c.lose(n)
+    for n in c.names:
+        c.boot(n)
+    owner = c.whole()
+    spare = other(c, owner)
+    c.lose(spare)
+    c.wait('the vote of the disk', lambda: c.disk(owner).get('vote') and c.status(owner)['quorate'])
+    c.cli(owner, 'group', 'stop', 'g', '--wait')
+    c.lose(owner)
+    c.boot(spare)
+    c.wait('it to go on alone', lambda: (c.status(spare) or {}).get('lease_valid') and c.status(spare)['warm'])
+    c.wait('the group to be known as stopped', lambda: c.group(spare, 'g')['wanted'] == 'offline')
+    check(not c.running('svc'), 'a command was forgotten')
+    c.cli(spare, 'group', 'start', 'g', '--wait')
+    check(c.running('svc') == [spare], f'{c.running("svc")}')
+    c.lose(spare)  # with the vote
+    start = time.monotonic()
+    c.boot(owner)
+    c.taken_by(owner)
+    took = time.monotonic() - start
+    c.boot(spare)
+    check(c.whole() == owner, 'it moved')
+    c.finish()
+    report(f'alone after {took:.1f} s')
+
+
+@pytest.mark.slow
+@pytest.mark.serial
+def test_qdisk_daemon_killed(use_cluster):
+    """Of the node that runs alone the agent is killed: the next one goes on with the vote of the disk, and no client notices."""
+    c = use_cluster(Addresses().up())
+    owner = c.wait_stable()
+    c.wait_disk()
+    c.block(other(c, owner))
+    c.wait('the vote of the disk', lambda: c.disk(owner).get('vote') and c.status(owner)['quorate'])
+    w = c.start_watch()
+    c.wait('replies', lambda: w.replies(w.now() - 200000))
+    since = w.now()
+    c.kill_agent(owner)
+    c.start(owner)
+    c.wait('the next agent to go on', lambda: c.status(owner) and (c.events(owner, 'agent-resumed') or
+                                                                   c.events(owner, 'agent-not-resumed')))
+    check(c.events(owner, 'agent-resumed'), f'{c.events(owner, "agent-not-resumed")}')
+    c.wait('the next agent to have the vote', lambda: c.disk(owner).get('vote') and c.status(owner)['lease_valid'])
+    time.sleep(c.DISK_TIMEOUT)  # longer than what the killed one had
+    check(c.holders() == [owner], 'it moved')
+    outage = w.outage_ms(since, w.now())
+    check(outage < 300, f'{outage} ms without an answer')
+    c.block(other(c, owner), False)
+    check(c.wait_stable() == owner, 'it moved')
+    never_two(w, since, w.now())
+    report(f'longest silence {outage:.0f} ms')
+
+
+@pytest.mark.slow
+def test_qdisk_four_nodes(use_cluster):
+    """Two nodes on each side: the side that runs the group goes on."""
+    c = use_cluster(Addresses(nodes=4).up())
+    owner = c.wait_stable()
+    c.wait('all to see each other on the disk', lambda: all(s['disk_status'] == 'Normal' for n in c.names for s in c.status(n)['servers']))
+    w = c.start_watch()
+    c.wait('replies', lambda: w.replies(w.now() - 200000))
+    since = w.now()
+    here = [owner, other(c, owner)]
+    there = [n for n in c.names if n not in here]
+    c.split(here)
+    for n in here:
+        c.wait_members(n, here)
+    c.wait('the others to have no quorum', lambda: not any(c.status(n)['quorate'] for n in there))
+    time.sleep(1)
+    check(c.holders() == [owner], 'it moved')
+    c.split([])
+    check(c.wait_stable() == owner, 'it moved')
+    never_two(w, since, w.now())
+    outage = w.outage_ms(since, w.now())
+    check(outage < 300, f'{outage} ms without an answer')
+    report(f'longest silence {outage:.0f} ms')
+
+
+@pytest.mark.slow
+def test_qdisk_graceful_shutdown(use_cluster):
+    """Maintenance: a node is stopped and started again, first the one that runs nothing, which nobody notices."""
+    c = use_cluster(Addresses().up())
+    owner = c.wait_stable()
+    w = watched(c)
+    outages = []
+    for node in (other(c, owner), owner):
+        at, since = other(c, node), w.now()
+        c.cli(at, 'server', 'stop', node, '--wait', '--yes')
+        c.wait(f'{at} alone to have it', lambda at=at: c.holders() == [at] and c.disk(at).get('vote'))
+        time.sleep(2 * SETTLE)
+        outages.append(w.outage_ms(since, w.now()))
+        c.cli(at, 'server', 'start', node, '--wait')
+        check(c.wait_stable() == at, 'it moved')
+        never_two(w, since, w.now())
+    check(max(outages) < 300, f'{outages} ms without an answer')
+    report(f'longest silence {outages[0]:.0f} ms, {outages[1]:.0f} ms when it moved')
+
+
+@pytest.mark.slow
+def test_qdisk_with_fencing(use_cluster):
+    """With fencing the disk decides who goes on, so that nobody is shot for a cut cable; a dead owner still is."""
+    c = use_cluster(Fenced().up())
+    owner = ready(c)
+    w = watched(c)
+    since = w.now()
+    c.cut_interconnect()
+    c.wait('the vote of the disk', lambda: c.disk(owner).get('vote'))
+    c.wait('the other one to have no quorum', lambda: not c.status(other(c, owner))['quorate'])
+    time.sleep(SETTLE)
+    check(c.holders() == [owner] and not any(c.offs(n) for n in c.names), 'somebody was fenced, or it moved')
+    c.cut_interconnect(up=True)
+    check(ready(c) == owner, 'it moved')
+    never_two(w, since, w.now())
+    since = w.now()
+    c.crash(owner)
+    heir, outage = taken_over(c, owner, since)
+    come_back(c, owner, heir, since)
+    report(f'outage {outage:.0f} ms after a crash')
+
+
+@pytest.mark.slow
+def test_qdisk_reconfigured(use_cluster):
+    """The time limit of the disk changes while all runs; each node keeps its own name of the disk. Another disk is refused."""
+    c = use_cluster(Halves().up())
+    owner = c.whole()
+    before, text, new = c.told('svc'), c.config_text('n1'), f'{c.dir}/new.conf'
+    with open(new, 'w', encoding='utf-8') as f:
+        f.write(text.replace(f'timeout = "{TIMEOUT}s"; }};\n', 'timeout = "2s"; };\n'))
+    c.cli('n1', 'config', 'apply', new, '--yes')
+    for n in c.names:
+        c.wait(f'{n} to have it', lambda n=n: c.disk(n).get('timeout_us') == 2000000)
+        check(c.disk(n)['device'] == c.loops[n], f'{n} uses {c.disk(n)["device"]}')
+    with open(new, 'w', encoding='utf-8') as f:
+        f.write(text.replace(c.id, '0123456789abcdef'))
+    told = c.cli('n1', 'config', 'check', new).stderr
+    check(f'is another quorum disk: its id is {c.id}' in told, f'not told by config check: {told}')
+    told = c.cli('n1', 'config', 'apply', new, '--yes', check=False)
+    check(told.returncode == 1 and f'is another quorum disk: its id is {c.id}' in told.stderr,
+          f'{told.returncode}: {told.stderr}')
+    check(c.whole() == owner and c.told('svc') == before, 'it moved')
+    c.finish()
+
+
+@pytest.mark.slow
+def test_qdisk_replaced(use_cluster):
+    """While the other node is off, a configuration names another quorum disk, by mistake or not: it is refused, nothing stops, and what was
+    in force still is. One that is not there is refused when both are up, too."""
+    c = use_cluster(Halves().up())
+    owner = c.whole()
+    text, new = c.config_text(owner), f'{c.dir}/new.conf'
+    line = next(x for x in text.splitlines() if x.startswith('quorum_disk'))
+
+    def apply(disk):
+        with open(new, 'w', encoding='utf-8') as f:
+            f.write(text.replace(line, disk))
+        return c.cli(owner, 'config', 'apply', new, '--yes', '--stop-groups', check=False)
+    away = line.replace(c.loops[owner], '/dev/nowhere').replace(c.id, '0123456789abcdef')
+    r = apply(away)
+    check(r.returncode == 1 and '/dev/nowhere' in r.stderr, f'a disk that is not there: {r}')
+    c.lose(other(c, owner))
+    c.taken_by(owner)
+    before = c.told('svc')
+    for what, disk in (('not there', away), ('another one', line.replace(c.id, '0123456789abcdef')), ('none', '')):
+        r = apply(disk)
+        check(r.returncode == 1, f'{what}: {r}')
+        c.stays(owner, 2 * TIMEOUT)
+    r = apply(line)
+    check(r.returncode == 0, f'what is in force: {r}')
+    r = apply(line.replace(f'"{TIMEOUT}s"', f'"{2 * TIMEOUT}s"'))
+    check(r.returncode == 0, f'the same disk, with more time: {r}')
+    check(c.told('svc') == before, 'it was stopped')
+    c.boot(other(c, owner))
+    c.whole()
+    c.finish()
+
+
+@pytest.mark.slow
+def test_qdisk_node_reinstalled(use_cluster):
+    """Both machines are installed anew, and the disk is kept: they use it again by themselves."""
+    c = use_cluster(Halves().up())
+    c.whole()
+    for n in c.names:
+        c.lose(n)
+        shutil.rmtree(f'{c.dir}/{n}/state')
+        os.makedirs(f'{c.dir}/{n}/state')
+    c.boot('n1')
+    c.wait('it to be said', lambda: re.search('n1 lost its state directory.*', c.cli('n1', 'status', check=False).stdout))
+    c.boot('n2')
+    owner = c.whole()
+    c.lose(owner)
+    took = c.taken_by(other(c, owner))
+    c.finish()
+    report(f'taken over after {took:.1f} s')

@@ -1,0 +1,396 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Two sites of two nodes with etcd at three places: one is active, whatever is cut off, lost or toggled, and never
+both. A third place is the hub that both sites are connected to."""
+import base64
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import tempfile
+import threading
+import time
+
+import pytest
+
+from lib import BIN, Cluster, Failure, needs, report, sh
+
+pytestmark = pytest.mark.root
+
+NETS = {'here': 90, 'there': 94, 'third': 98}
+TOGGLES = int(os.environ.get('TOGGLES', '10'))
+TOOLS = '/usr/local/lib/holdfast-test'
+
+
+def check(condition, what):
+    if not condition:
+        raise Failure(what)
+
+
+def find(program):
+    needs('tools')
+    return shutil.which(program) or f'{TOOLS}/{program}'
+
+
+class Site(Cluster):
+    """Two nodes with a floating IP that only the active site has."""
+
+    def __init__(self, name, stem, more, scheme='http'):
+        self.STEM, self.NET = stem, NETS[name]
+        self.vip = f'10.{self.NET}.0.200'
+        urls = ', '.join(f'"{scheme}://10.{net}.0.241:2379"' for net in NETS.values())
+        hosts = f'"{stem}1", "{stem}2"'
+        super().__init__(
+            nodes=2, extra=f'arbiter = "10.{self.NET}.0.254"; stall_timeout = "1s";', agent='realtime = false;',
+            more=f'''site = {{ address = "10.{self.NET}.0.1"; etcd = [ {urls} ]; {'' if 'lease = ' in more else 'lease = "3s"; '}{more} }};''',
+            groups=f'''( {{ name = "web"; site = "active"; nodes = [ {hosts} ];
+  resources = ( {{ type = "fip"; name = "ip"; address = "{self.vip}/24"; check = "100ms"; }} ); }} )''')
+
+    def has_vip(self):
+        for n in self.names:
+            responder = self.responders.get(n)
+            try:
+                with open(f'/proc/{responder.pid}/net/fib_trie', encoding='ascii') as f:
+                    if 'host LOCAL' in f.read().partition(f'-- {self.vip}\n')[2].partition('--')[0]:
+                        return True
+            except OSError:
+                pass
+        return False
+
+
+class World:
+    SITE = Site
+
+    def __init__(self, more='', scheme='http'):
+        self.scheme, self.authority = scheme, 'strange'
+        self.certificates = tempfile.mkdtemp(prefix='hf-', dir='/tmp')
+        if scheme == 'https':
+            more += f' etcd_ca_file = "{self.certificates}/known-ca.pem";'
+        self.here, self.there = (self.SITE(*name, more, scheme) for name in (('here', 'n'), ('there', 'm')))
+        self.etcd = {}
+        self.dir = self.here.dir
+        self.both = 0
+        self.ends = False
+
+    def __enter__(self):
+        for c in (self.here, self.there):
+            c.up(start=False)
+        self.connect()
+        for authority in ('strange', 'known') if self.scheme == 'https' else ():
+            self.certify(authority)
+        for name in NETS:
+            self.start_etcd(name)
+        for c in (self.here, self.there):
+            for n in c.names:
+                c.start(n)
+        for c in (self.here, self.there):
+            for n in c.names:
+                c.wait_members(n, c.names)
+        key = self.here.cli('n1', 'site', 'pair').stdout.strip()
+        self.there.cli('m1', 'site', 'pair', self.there.key(key))
+        self.here.wait('the sites to be connected', lambda: all(
+            json.loads(c.cli(c.names[0], 'site', 'list', '--json').stdout)['sites'][0]['state'] == 'connected'
+            for c in (self.here, self.there)))
+        self.watcher = threading.Thread(target=self.watch, daemon=True)
+        self.watcher.start()
+        return self
+
+    def __exit__(self, kind, *_):
+        for c in (self.here, self.there) if kind else ():
+            print(c.cli(c.names[0], 'events', '-n', '30', check=False).stdout)
+        self.ends = True
+        for p in self.etcd.values():
+            p.kill()
+            p.wait()
+        for name in ['hub', *NETS]:
+            sh('ip', 'netns', 'del', self.ns(name), check=False)
+        shutil.rmtree(self.certificates)
+        self.here.close()
+        self.there.close()
+
+    def ns(self, name):
+        return f'{self.here.prefix}etcd-{name}'
+
+    def watch(self):
+        """Counts how often both sites have their address at the same time."""
+        while not self.ends:
+            self.both += self.here.has_vip() and self.there.has_vip()
+            time.sleep(0.01)
+
+    # ---- network ----
+    def connect(self):
+        """A hub with a link to the switch of each site; one member of etcd at each place."""
+        sh('ip', 'netns', 'add', self.ns('hub'))
+        sh('ip', '-n', self.ns('hub'), 'link', 'add', 'br0', 'type', 'bridge', 'stp_state', '0', 'mcast_snooping', '0')
+        sh('ip', '-n', self.ns('hub'), 'link', 'set', 'br0', 'up')
+        for name, c in (('here', self.here), ('there', self.there)):
+            self.plug(name, c.ns('sw'), 'wan')
+        for name in NETS:
+            sh('ip', 'netns', 'add', self.ns(name))
+            sh('ip', '-n', self.ns(name), 'link', 'set', 'lo', 'up')
+            switch = {'here': self.here.ns('sw'), 'there': self.there.ns('sw')}.get(name, self.ns('hub'))
+            sh('ip', '-n', switch, 'link', 'add', 'etcd', 'type', 'veth', 'peer', 'name', 'eth0', 'netns', self.ns(name))
+            sh('ip', '-n', switch, 'link', 'set', 'etcd', 'master', 'br0', 'up')
+            sh('ip', '-n', self.ns(name), 'link', 'set', 'eth0', 'up')
+            sh('ip', '-n', self.ns(name), 'addr', 'add', f'10.{NETS[name]}.0.241/24', 'dev', 'eth0')
+            self.routes(self.ns(name), NETS[name])
+        for c in (self.here, self.there):
+            for n in c.names:
+                self.routes(c.ns(n), c.NET)
+
+    def plug(self, name, switch, port):
+        sh('ip', '-n', self.ns('hub'), 'link', 'add', name, 'type', 'veth', 'peer', 'name', port, 'netns', switch)
+        sh('ip', '-n', self.ns('hub'), 'link', 'set', name, 'master', 'br0', 'up')
+        sh('ip', '-n', switch, 'link', 'set', port, 'master', 'br0', 'up')
+
+    @staticmethod
+    def routes(ns, own):
+        for net in NETS.values():
+            if net != own:
+                sh('ip', '-n', ns, 'route', 'add', f'10.{net}.0.0/24', 'dev', 'eth0')
+
+    def boot(self, c, node):
+        c.boot(node)
+        self.routes(c.ns(node), c.NET)
+
+    def cut(self, name, cut=True):
+        sh('ip', '-n', self.ns('hub'), 'link', 'set', name, 'down' if cut else 'up')
+
+    # ---- etcd ----
+    def certify(self, authority):
+        """A certificate for all members of etcd, by that authority."""
+        at = f'{self.certificates}/{authority}'
+        names = ','.join(f'IP:10.{net}.0.241' for net in NETS.values())
+        with open(f'{at}.ext', 'w', encoding='ascii') as f:
+            f.write(f'subjectAltName={names}\n')
+        new = ['openssl', 'req', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes', '-subj', f'/CN={authority}']
+        sh(*new, '-x509', '-days', '2', '-keyout', f'{at}-ca.key', '-out', f'{at}-ca.pem')
+        sh(*new, '-keyout', f'{at}.key', '-out', f'{at}.csr')
+        sh('openssl', 'x509', '-req', '-in', f'{at}.csr', '-CA', f'{at}-ca.pem', '-CAkey', f'{at}-ca.key', '-CAcreateserial',
+           '-days', '2', '-extfile', f'{at}.ext', '-out', f'{at}.pem')
+
+    def restart_etcd(self):
+        for p in self.etcd.values():
+            p.kill()
+            p.wait()
+        for name in NETS:
+            self.start_etcd(name)
+
+    def call_etcd(self, path, **what):
+        done = sh('ip', 'netns', 'exec', self.ns('third'), 'curl', '-s', '-f', '-m', '5', f'{self.scheme}://10.{NETS["third"]}.0.241:2379/v3/{path}',
+                  '--cacert', f'{self.certificates}/known-ca.pem', '-d', json.dumps(what))
+        return json.loads(done.stdout)
+
+    def start_etcd(self, name):
+        ip = f'10.{NETS[name]}.0.241'
+        at = f'{self.certificates}/{self.authority}'
+        tls = ['--cert-file', f'{at}.pem', '--key-file', f'{at}.key'] if self.scheme == 'https' else []
+        members = ','.join(f'{n}=http://10.{net}.0.241:2380' for n, net in NETS.items())
+        args = ['ip', 'netns', 'exec', self.ns(name), find('etcd'), '--name', name, '--data-dir', f'{self.dir}/etcd-{name}',
+                *tls, '--listen-client-urls', f'{self.scheme}://{ip}:2379', '--advertise-client-urls', f'{self.scheme}://{ip}:2379',
+                '--listen-peer-urls', f'http://{ip}:2380', '--initial-advertise-peer-urls', f'http://{ip}:2380',
+                '--initial-cluster', members, '--heartbeat-interval', '100', '--election-timeout', '1000', '--pre-vote']
+        with open(f'{self.dir}/etcd-{name}.log', 'ab') as out:
+            self.etcd[name] = subprocess.Popen(args, stdout=out, stderr=out, stdin=subprocess.DEVNULL, start_new_session=True)
+        self.here.processes.append(self.etcd[name])
+
+    def freeze_etcd(self, names, frozen=True):
+        for name in names:
+            os.kill(self.etcd[name].pid, signal.SIGSTOP if frozen else signal.SIGCONT)
+
+    # ---- looking ----
+    def active(self):
+        return [c for c in (self.here, self.there) if c.has_vip()]
+
+    def wait_active(self, c, what):
+        self.here.wait(f'{what}: site {c.STEM} to serve' if c else f'{what}: no site to serve',
+                       lambda: self.active() == ([c] if c else []))
+
+    def never_both(self):
+        check(not self.both, f'both sites served, seen {self.both} times')
+
+
+def test_site_switch(use_cluster):
+    """In good order from both sides, then both toggle at the same moment: one wins."""
+    w = use_cluster(World())
+    check('no site is active yet' in w.here.cli('n1', 'site', 'status', check=False).stdout, 'somebody is active')
+    w.here.cli('n2', 'site', 'promote', '--wait')
+    w.wait_active(w.here, 'first')
+    times = []
+    for site, node in ((w.there, 'm2'), (w.here, 'n1')):
+        begin = time.monotonic()
+        site.cli(node, 'site', 'promote', '--wait')
+        times.append(time.monotonic() - begin)
+        w.wait_active(site, 'promote')
+    won = 0
+    for _ in range(TOGGLES):
+        before = w.active()
+        run = [subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(n), 'site', 'switch',
+                                 '--wait'], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+               for c, n in ((w.here, 'n1'), (w.there, 'm1'))]
+        codes = [p.wait() for p in run]
+        errors = [p.stderr.read() for p in run]
+        check(sorted(codes) == [0, 1], f'both toggled: {codes} {errors}')
+        won += codes.index(0)
+        w.wait_active(w.there if before == [w.here] else w.here, 'toggled')
+    w.never_both()
+    report(f'in {times[0]:.1f} and {times[1]:.1f} s; {TOGGLES} toggles at both, {won} won by the second site')
+
+
+@pytest.mark.slow
+def test_site_lost(use_cluster):
+    """The active site is cut off, and replaced by itself."""
+    w = use_cluster(World('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
+    w.here.cli('n1', 'site', 'promote', '--wait')
+    w.wait_active(w.here, 'first')
+    w.freeze_etcd(['third'])  # one member is slow
+    time.sleep(6)
+    check(w.active() == [w.here], 'one slow member of etcd was too much')
+    w.freeze_etcd(['third'], False)
+    begin = time.monotonic()
+    w.cut('here')
+    w.wait_active(w.there, 'the active site is cut off')
+    took = time.monotonic() - begin
+    promised = re.search(r'at the other one within ([0-9.]+) s', w.there.cli('m1', 'config', 'check', f'{w.there.dir}/m1/conf').stdout)
+    check(promised and took < float(promised[1]) + 3, f'{took:.1f} s, promised: {promised and promised[1]}')
+    w.cut('here', False)
+    time.sleep(3)
+    check(w.active() == [w.there], 'the other one is back, and took the role')
+    w.never_both()
+    report(f'replaced {took:.1f} s after it was cut off')
+
+
+def stays_active(w, c, lasts, what):
+    end = time.monotonic() + lasts
+    while time.monotonic() < end:
+        check(w.active() == [c], f'{what}: {[a.STEM for a in w.active()]} serve')
+        time.sleep(0.05)
+
+
+@pytest.mark.slow
+def test_site_without_etcd(use_cluster):
+    """All of etcd is lost: the active site goes on by the word of the other one, and stops without it."""
+    w = use_cluster(World('lease = "8s"; failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))  # other tests take processor time
+    w.here.cli('n1', 'site', 'promote', '--wait')
+    w.wait_active(w.here, 'first')
+    w.there.wait('the other site to have read it', lambda: w.there.events('m1', 'site-passive'))
+    w.freeze_etcd(NETS)
+    stays_active(w, w.here, 12, 'without etcd')
+
+    def says(c, node, *command, words):
+        c.wait(f'{" ".join(command)} to say "{words}"', lambda: words in c.cli(node, *command, check=False).stdout)
+    says(w.here, 'n2', 'status', words='online without etcd')
+    says(w.here, 'n2', 'site', 'status', words='the other one promises to stay passive')
+    says(w.there, 'm2', 'site', 'status', words='has promised the other one to stay passive')
+    for c, node, order in ((w.here, 'n1', 'switch'), (w.there, 'm1', 'promote')):
+        r = c.cli(node, 'site', order, check=False)
+        check(r.returncode == 1 and 'nothing was switched' in r.stderr, f'{order}: {r.returncode} {r.stderr}')
+    for node in w.there.names:  # who has promised goes, one after the other
+        w.there.power_off(node)
+        stays_active(w, w.here, 5, f'{node} is off')
+        w.boot(w.there, node)
+        w.there.wait_members(node, w.there.names)
+    stays_active(w, w.here, 5, 'both are back')
+
+    w.cut('here')
+    w.wait_active(None, 'nor does the other site answer')
+    says(w.here, 'n1', 'status', words='neither etcd nor the other site answers')
+    w.cut('here', False)
+    w.wait_active(w.here, 'the other site answers')
+    for node in w.here.names:
+        w.here.power_off(node)
+    for node in w.here.names:
+        w.boot(w.here, node)
+    for node in w.here.names:
+        w.here.wait_members(node, w.here.names)
+    says(w.here, 'n1', 'site', 'status', words='To run the groups here: holdfast site promote')
+    check(not w.active(), 'a new life has begun by itself')
+    w.here.cli('n1', 'site', 'promote')
+    w.wait_active(w.here, 'promote')
+
+    w.freeze_etcd(NETS, False)
+    stays_active(w, w.here, 5, 'etcd is back')
+    w.here.wait('the sites to switch', lambda: w.there.cli('m1', 'site', 'promote', '--wait', check=False).returncode == 0)
+    w.wait_active(w.there, 'switched')
+    w.never_both()
+
+
+@pytest.mark.slow
+def test_site_other_etcd(use_cluster):
+    """While the other node is off, a configuration names another etcd: one that does not answer is refused. One that does is taken, and never
+    are both sites active, though the other one waits in vain for the record in the old one. The way back is open."""
+    w = use_cluster(World('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))
+    w.here.cli('n1', 'site', 'promote', '--wait')
+    w.wait_active(w.here, 'first')
+    w.here.power_off('n2')
+    w.wait_active(w.here, 'n2 is off')
+    text, path = w.here.config_text('n1'), f'{w.here.dir}/new.conf'
+    urls = re.search(r'etcd = \[.*?\];', text)[0]
+
+    def apply(etcd):
+        with open(path, 'w', encoding='utf-8') as f:
+            f.write(text.replace(urls, f'etcd = [ "{etcd}" ];' if etcd else urls))
+        return w.here.cli('n1', 'config', 'apply', path, '--yes', check=False)
+    r = apply('http://10.98.0.99:2379')
+    check(r.returncode == 1 and 'etcd does not answer this node' in r.stderr, f'a wrong etcd: {r}')
+    stays_active(w, w.here, 4, 'a wrong etcd was refused')
+    other = f'http://10.{NETS["third"]}.0.241:2479'
+    with open(f'{w.dir}/etcd-other.log', 'ab') as out:
+        w.etcd['other'] = subprocess.Popen(
+            ['ip', 'netns', 'exec', w.ns('third'), find('etcd'), '--data-dir', f'{w.dir}/etcd-other', '--listen-client-urls', other,
+             '--advertise-client-urls', other, '--listen-peer-urls', 'http://127.0.0.1:2480'],
+            stdout=out, stderr=out, stdin=subprocess.DEVNULL, start_new_session=True)
+    end = time.monotonic() + 30
+    while time.monotonic() < end and (r := apply(other)).returncode:  # it has just been started
+        time.sleep(1)
+    check(r.returncode == 0, f'another etcd: {r}')
+    stays_active(w, w.here, 20, 'it asks another etcd')  # the other site would have replaced a lost one
+    r = apply(None)
+    check(r.returncode == 0, f'the way back: {r}')
+    stays_active(w, w.here, 5, 'it asks the same one again')
+    w.boot(w.here, 'n2')
+    w.here.wait_members('n2', w.here.names)
+    w.here.wait('the sites to switch', lambda: w.there.cli('m1', 'site', 'promote', '--wait', check=False).returncode == 0)
+    w.wait_active(w.there, 'switched')
+    w.never_both()
+
+
+def edit_record(w, seen):
+    """Who may write to etcd says that the other site is active; then he puts back what the sites have written before."""
+    key = base64.b64encode(b'/holdfast/site/').decode()
+    end = base64.b64encode(b'/holdfast/site0').decode()
+    for kv in w.call_etcd('kv/range', key=key, range_end=end)['kvs']:
+        if not base64.b64decode(kv['key']).endswith(b'/active'):
+            continue
+        value = json.loads(base64.b64decode(kv['value']))
+        seen.append(kv['value'])
+        if len(seen) % 2 == 0:
+            w.call_etcd('kv/put', key=kv['key'], value=seen[0])
+            return
+        sites = json.loads(w.there.cli('m1', 'site', 'status', '--json').stdout)['sites']
+        value.update(active=next(s['id'] for s in sites if s['id'] != value['active']), held=False, term=value['term'] + 1)
+        w.call_etcd('kv/put', key=kv['key'], value=base64.b64encode(json.dumps(value).encode()).decode())
+        return
+    raise Failure('there is no record')
+
+
+@pytest.mark.slow
+def test_site_unknown_peers(use_cluster):
+    """An etcd whose certificate nobody here knows, and a record that somebody has edited: nothing is switched, and why is said."""
+    w = use_cluster(World(scheme='https'))
+    w.here.wait('the status to say why', lambda: 'certificate' in w.here.cli('n1', 'site', 'status', check=False).stdout)
+    r = w.here.cli('n1', 'site', 'promote', '--accept-data-loss', check=False)
+    check(r.returncode == 1 and 'certificate' in r.stderr, f'promote: {r.stderr}')
+    w.authority = 'known'
+    w.restart_etcd()
+    w.here.wait('etcd to answer', lambda: w.here.cli('n1', 'site', 'promote', check=False).returncode == 0)
+    w.wait_active(w.here, 'first')
+    seen = []
+    for _ in range(5):
+        edit_record(w, seen)
+        time.sleep(1)
+        check(w.active() == [w.here], 'an edited record has switched the sites')
+    w.there.cli('m1', 'site', 'promote', '--wait')
+    w.wait_active(w.there, 'promote')
+    w.never_both()

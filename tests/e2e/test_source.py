@@ -1,0 +1,61 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A node's own address stays the source of its connections, whatever is flushed and put back, in whatever order."""
+import json
+
+import pytest
+
+from lib import VIP, VIP6, Cluster, check, report, sh
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+NAME = 'way-to-the-customers'  # an alternative name of eth0, longer than the kernel lets a name be
+GROUPS = f'''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; resources = (
+  {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; interface = "{NAME}"; check = "100ms"; }},
+  {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; interface = "{NAME}"; check = "100ms"; }} ); }} )'''
+ROUTE = 'ip route replace default via 10.90.0.254'
+RESTARTS = (
+    f'ip addr flush dev eth0; ip addr add {{own}}/24 dev eth0; {ROUTE}',
+    f'ip -4 addr flush dev eth0; ip addr add {{own}}/24 dev eth0; {ROUTE}',
+    f'ip addr del {{own}}/24 dev eth0; ip addr add {{own}}/24 dev eth0; {ROUTE}',
+    f'ip addr del {{own}}/24 dev eth0; sleep 0.2; ip addr add {{own}}/24 dev eth0; {ROUTE}',
+    f'ip addr flush dev eth0; sleep 0.2; ip addr add {{own}}/24 dev eth0; {ROUTE}',
+)
+
+
+class Named(Cluster):
+    def make_host(self, name):
+        super().make_host(name)
+        if name != 'c':
+            sh('ip', '-n', self.ns(name), 'link', 'property', 'add', 'dev', 'eth0', 'altname', NAME)
+
+    def source(self, node, to):
+        found = sh('ip', '-j', '-n', self.ns(node), 'route', 'get', to, check=False).stdout
+        return json.loads(found or '[{}]')[0].get('prefsrc')
+
+
+def test_own_source(use_cluster):
+    """On the owner, as restarts of the network do it; heartbeats have a link of their own."""
+    c = Named(groups=GROUPS, links=2)
+    c.heartbeat = [1]
+    use_cluster(c.up())
+    owner, w = c.wait_stable(), c.start_watch()
+    own = c.address(owner, 0)
+    c.wait('replies', lambda: w.replies(w.now() - 200000))
+    since, longest = w.now(), 0
+    for promote in '0', '1':
+        c.run_in(owner, 'sysctl', '-qw', f'net.ipv4.conf.eth0.promote_secondaries={promote}')
+        for commands in RESTARTS:
+            start = w.now()
+            c.run_in(owner, 'sh', '-c', commands.format(own=own))
+            for to in '10.90.0.254', '198.51.100.1':
+                c.wait(f'{own} to be the source to {to} after {commands}', lambda: c.source(owner, to) == own, 2)
+            c.wait('replies', lambda: w.replies(w.now() - 20000))
+            gap = w.outage_ms(start, w.now())
+            check(gap <= 50, f'no reply for {gap:.0f} ms: {commands}')
+            longest = max(longest, gap)
+            # who removes it again within 100 ms is waited out (G26): the next one is another command
+            ended = w.now()
+            c.wait('a pause', lambda: w.now() > ended + 150000)
+    check(c.holders() == [owner] and not c.events(owner, 'group-stopping'), 'the group must not notice')
+    check(w.answering(since, w.now()) == [owner], 'nobody else may answer')
+    report(f'{2 * len(RESTARTS)} restarts of the network, no reply for {longest:.0f} ms at most')

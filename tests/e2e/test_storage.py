@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Clients of NetApp Element and Hitachi Configuration Manager: all that they do with volumes of two sites, from the first key to the
+last volume. Real agents and gateways; DRBD is played by tests/volume/standin.py."""
+
+import pytest
+
+import rig
+import test_pairs
+from lib import check
+from test_rest_storage_apis import KEY, SITES, Clients
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+SIZE = 8 << 20
+CLIENTS_PAIR = 'accept_pairing_by_operators = true; '
+
+
+class Here(rig.Served, test_pairs.Site):
+    """The site that clients call local."""
+    MORE = CLIENTS_PAIR
+
+
+class There(rig.Served, test_pairs.Osaka):
+    """The remote one."""
+    MORE = CLIENTS_PAIR
+
+
+class Sites(Clients, test_pairs.Pair):
+    """A gateway of each."""
+    SITES = Here, There
+
+    def __enter__(self):
+        self.connect()
+        for c in self.both:
+            self.route(c, ['c'])
+        self.here.enter()
+        for c, (name, (_, storage)) in zip(self.both, SITES.items()):
+            self.gateways[name] = rig.Gateway(c, c.names[0], rig.PORT, scheme='https', second_port=23451, storage_id=storage).start()
+        return self
+
+    def must(self, name, method, /, **params):
+        """A call of Element that succeeds, at last: clients repeat what was not possible yet."""
+        def done():
+            result = self.call(name, method, params)
+            return [result] if result != 'xDBVersionMismatch' else None
+        result = self.here.wait(f'{name} {method}', done)[0]
+        check(isinstance(result, dict), f'{name} {method} {params}: {result}')
+        return result
+
+    def wait_all(self, what, look, *wanted):
+        """... at the local site, and at the remote one."""
+        return self.here.wait(f'{what} to be {wanted}', lambda: tuple(look(name) for name in SITES) == wanted)
+
+
+# ---- Element ----
+
+def element(s):
+    ids = {}
+
+    def state(name):
+        volume = next(iter(s.must(name, 'ListActivePairedVolumes')['volumes']), None)
+        return volume and volume['volumePairs'][0]['remoteReplication']['state']
+
+    def access(name, value):
+        check(s.must(name, 'ModifyVolume', volumeID=ids[name], access=value)['volume']['access'] == value, f'{name}: not {value}')
+
+    def wait_active():
+        s.wait_all('the pair', state, 'Active', 'Active')
+
+    def wait_sites():
+        s.wait_all('sites', lambda name: s.must(name, 'ListClusterPairs')['clusterPairs'][0]['status'], 'Connected', 'Connected')
+
+    s.must('remote', 'CompleteClusterPairing', clusterPairingKey=s.must('local', 'StartClusterPairing')[KEY])
+    wait_sites()
+    account = s.must('local', 'AddAccount', username='tenant')['accountID']
+    check(s.call('local', 'RemoveAccount', {'accountID': account}) == {} and s.must('local', 'ListAccounts') == {'accounts': []}, 'it has gone')
+    for name in SITES:
+        ids[name] = s.must(name, 'CreateVolume', name='db', accountID=0, totalSize=SIZE)['volumeID']
+    s.here.write(s.here.wait_used(), 'db', b'one')
+    key = s.must('local', 'StartVolumePairing', volumeID=ids['local'], mode='Sync')['volumePairingKey']
+    s.must('remote', 'CompleteVolumePairing', volumeID=ids['remote'], volumePairingKey=key)  # as Ansible does it: before ...
+    access('remote', 'replicationTarget')
+    wait_active()
+    s.must('local', 'ModifyVolumePair', volumeID=ids['local'], pausedManual=True)
+    s.wait_all('the pair', state, 'PausedManual', 'PausedManualRemote')
+    s.must('local', 'ModifyVolumePair', volumeID=ids['local'], pausedManual=False)
+    wait_active()
+
+    check(s.call('remote', 'ModifyVolume', {'volumeID': ids['remote'], 'access': 'readWrite'}) == 'xAPINotPermitted', 'it is in use at the source')
+    access('local', 'replicationTarget')
+    access('remote', 'readWrite')
+    owner = s.there.wait_used()
+    check(not s.here.used_on() and s.there.read(owner, 'db') == b'one', 'other data there')
+    wait_active()
+    s.there.wait('the copies to be in step', lambda: s.there.in_step(owner))  # the state that clients are told is a second old
+    s.there.write(owner, 'db', b'two')
+
+    s.cut()
+    s.here.wait('the other site to be lost', lambda: s.must('local', 'ListClusterPairs')['clusterPairs'][0]['status'] == 'Disconnected')
+    access('local', 'readWrite')
+    check(s.here.read(s.here.wait_used(), 'db') == b'two', 'other data back home')
+    s.cut(False)
+    wait_sites()
+
+    for name in reversed(SITES):  # as OpenStack does it: with its pair
+        s.must(name, 'DeleteVolume', volumeID=ids[name])
+        s.must(name, 'PurgeDeletedVolume', volumeID=ids[name])
+    for name in SITES:
+        s.must(name, 'RemoveClusterPair', clusterPairID=s.must(name, 'ListClusterPairs')['clusterPairs'][0]['clusterPairID'])
+
+
+# ---- Configuration Manager ----
+
+def manager(s):
+    token = {name: s.ask(name, 'POST', '/v1/objects/sessions').data['token'] for name in SITES}
+    both = f'Remote-Authorization: Session {token["remote"]}'
+    remote = s.there.address(s.there.names[0], 0)
+    storage = SITES['remote'][1]
+
+    def order(name, method, path, body=None):
+        """Waits for its job; the id of what it was about."""
+        reply = s.ask(name, method, f'/v1/objects/{path}', body, both, 'Response-Job-Status: Completed')
+        check(reply.status == 202 and reply.data['state'] == 'Succeeded', f'{method} {path}: {reply}')
+        return reply.data['affectedResources'][0].rpartition('/')[2]
+
+    def state(name):
+        pair = next(iter(s.ask(name, 'GET', '/v1/objects/remote-mirror-copypairs').data['data']), None)
+        return pair and (pair['pvolStatus'], pair['svolStatus'])
+
+    def wait_state(*wanted):
+        s.wait_all('the pair', state, wanted, wanted)
+
+    def free(name):
+        return s.ask(name, 'GET', '/v1/objects/ldevs?ldevOption=undefined&count=1').data['data'][0]['ldevId']
+
+    for _ in range(2):  # the other end goes with it: else it could not be registered again
+        check(order('local', 'POST', 'remote-storages', {'storageDeviceId': storage, 'restServerIp': remote, 'restServerPort': 23451}) == storage, 'another storage')
+        order('local', 'DELETE', f'remote-storages/{storage}', {'isMutualDeletion': True})
+    order('local', 'POST', 'remote-storages', {'storageDeviceId': storage, 'restServerIp': remote, 'restServerPort': 23451})
+    wanted = {name: free(name) + 3 for name in SITES}
+    ids = {name: int(order(name, 'POST', 'ldevs', {'poolId': 0, 'blockCapacity': SIZE // 512, 'ldevId': wanted[name]})) for name in SITES}
+    check(ids == wanted, f'{ids}, not {wanted}')
+    pair = order('local', 'POST', 'remote-mirror-copypairs', {
+        'copyGroupName': 'g', 'copyPairName': 'p', 'replicationType': 'TC', 'remoteStorageDeviceId': storage, 'pvolLdevId': ids['local'], 'svolLdevId': ids['remote']})
+    wait_state('PAIR', 'PAIR')
+    order('local', 'POST', f'remote-mirror-copygroups/{pair.rpartition(",")[0]}/actions/split/invoke')
+    wait_state('PSUS', 'SSUS')
+    order('local', 'POST', f'remote-mirror-copypairs/{pair}/actions/resync/invoke')
+    wait_state('PAIR', 'PAIR')
+    order('remote', 'POST', f'remote-mirror-copypairs/{pair}/actions/takeover/invoke')
+    source = s.ask('local', 'GET', f'/v1/objects/remote-mirror-copypairs/{pair}').data['pvolStorageDeviceId']
+    check(source == storage, f'{source} is the source')
+    for name in SITES:
+        order(name, 'DELETE', f'remote-mirror-copypairs/{pair}')
+    order('local', 'DELETE', f'remote-storages/{storage}')
+    for name in SITES:
+        order(name, 'DELETE', f'ldevs/{ids[name]}')
+
+
+def test_storage_clients():
+    """What clients of two storage systems do works on two clusters from the beginning to the end."""
+    with Sites() as s:
+        element(s)
+        manager(s)

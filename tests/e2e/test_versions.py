@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Two versions of Holdfast in one cluster: this one, and the last one whose heartbeats and state file had another version.
+
+That one is built here once, from its commit, into build/former; FORMER: a folder that has its programs.
+"""
+import os
+import re
+import subprocess
+
+import pytest
+
+import lib
+from lib import check, never_two, report
+from test_kernel import cluster, nothing_lost, ready
+from test_state_loss import leave
+from test_status_reasons import told
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+COMMIT = '496a503da9ead5a42c6986bb7fbcc37a77afbb9c'  # heartbeats 4, state 5
+NEWEST_CLANG = 14  # that builds it
+
+
+def build_former():
+    """Returns the directory with the programs of the previous version."""
+    top = f'{lib.BUILD}/former/{COMMIT[:10]}'
+    programs = f'{top}/build/bin'
+    if os.environ.get('FORMER'):
+        return os.environ['FORMER']
+    if subprocess.run(['git', '-C', lib.TOP, 'cat-file', '-e', COMMIT], stderr=subprocess.DEVNULL, check=False).returncode:
+        pytest.skip('there is no git history to build the previous version from')
+    clang = int(re.search('version ([0-9]+)', lib.sh('clang', '--version').stdout)[1])
+    if clang > NEWEST_CLANG:
+        pytest.skip(f'the previous version cannot be built with clang {clang}')
+    if not os.path.exists(f'{top}/done'):
+        os.makedirs(top, exist_ok=True)
+        lib.sh('sh', '-c', f'git -C {lib.TOP} archive {COMMIT} | tar -x -C {top}')
+        environment = {k: v for k, v in os.environ.items() if k not in ('BUILD', 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL')}
+        lib.sh('nice', 'make', '-s', 'OPT=-Og', 'build/bin/holdfastd', 'build/bin/holdfast-channel', cwd=top, env=environment)
+        with open(f'{top}/done', 'w', encoding='ascii'):
+            pass
+    return programs
+
+
+def use(c, node, programs):
+    """The node stops in good order, and goes on with the state that the other version has written."""
+    leave(c, node)
+    c.programs[node] = programs
+    c.start(node)
+    c.wait_stable()
+    check(not c.events(node, 'state-lost'), f'{node} did not know the state of the other version')
+
+
+def test_two_versions(use_cluster):
+    """Every other node is of the former one: commands, failovers both ways, upgrades with and without a restart, and one back."""
+    former = build_former()
+    c = use_cluster(cluster(nodes=5).up(start=False))
+    c.programs = {n: former for n in ('n1', 'n3', 'n5')}
+    for n in c.names:
+        c.start(n)
+    _, w = ready(c)
+    start = w.now()
+    for asked, to in (('n1', 'n2'), ('n2', 'n3'), ('n3', 'n1')):  # a command counts when every node has it on disk
+        c.cli(asked, 'group', 'move', 'web', to, '--wait')
+        c.wait(f'{to} to have the group', lambda to=to: c.holders() == [to])
+    outages = []
+    for expected in ('n2', 'n3'):  # the first in the list that is left
+        dead = [n for n in c.names if n < expected]
+        c.power_off(dead[-1])
+        since = w.now()
+        c.wait(f'{expected} to answer', lambda e=expected: w.answering(w.now() - 200000, w.now()) == [e])
+        outages.append(w.outage_ms(since, w.now()))
+    for n in dead:
+        c.boot(n)
+    c.wait_stable()
+    since = w.now()  # a version whose memory is of another form stays, and that is said
+    order = c.run_in('n3', f'{lib.BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/n3/conf', check=False)
+    check(order.returncode == 75 and 'systemctl restart holdfast' in order.stderr, f'{order}')
+    nothing_lost(c, w, since)
+    use(c, 'n3', lib.BIN)
+    use(c, 'n2', former)
+    never_two(w, start, w.now())
+    report(f'outages {outages[0]:.0f} ms by the new one, {outages[1]:.0f} ms by the old one; one upgraded, and one back')
+
+
+def test_unknown_version(use_cluster):
+    """A version that the others cannot understand, in one direction newer, in the other older: each says which node to upgrade."""
+    c = use_cluster(lib.Cluster(extra='startup_wait = "1s";').up())
+    c.wait_stable()
+    c.run_in('n3', 'nft', 'add', 'table', 'inet', 'other')
+    for hook, major in (('output', 99), ('input', 1)):
+        c.run_in('n3', 'nft', 'add', 'chain', 'inet', 'other', hook, f'{{ type filter hook {hook} priority 0; }}')
+        c.run_in('n3', 'nft', 'add', 'rule', 'inet', 'other', hook, 'udp', 'dport', '7410', '@th,64,32', '0x48466862', '@th,96,8', 'set', str(major))
+    told(c, 'n1', 'node n3 runs a newer version of Holdfast', 'Upgrade Holdfast on n1')
+    told(c, 'n3', 'node n1 runs an older version of Holdfast', 'Upgrade Holdfast on n1')
+    check(c.wait_owner(['n1', 'n2']) != 'n3', 'it runs the group alone')
+    c.run_in('n3', 'nft', 'delete', 'table', 'inet', 'other')
+    c.wait_stable()

@@ -1,0 +1,548 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Replicated volumes from the command to the data, on real agents; DRBD and LVM are played by tests/volume/standin.py."""
+import contextlib
+import json
+import os
+import subprocess
+import time
+
+import pytest
+
+from lib import BUILD, VIP, Cluster, Varlink, check, report
+from standin import TOOLS, Standin
+
+pytestmark = pytest.mark.root
+
+DATA = 4096
+
+
+class Volumes(Cluster):
+    """Two nodes with disks, and a witness."""
+    DISKS = 2
+
+    def __init__(self, more='', storage='storage = { volume_group = "vg0"; thin_pool = "pool"; };', **kw):
+        super().__init__(nodes=self.DISKS + 1, witnesses=(f'{self.STEM}{self.DISKS + 1}',), more=storage + more, **kw)
+        disks = self.names[:-1]
+        self.drbd = Standin(f'{self.dir}/drbd', disks, build=BUILD, netns={n: self.ns(n) for n in disks})
+
+    def own_mounts(self, node):
+        """The agent gives its programs an environment of its own, so what plays DRBD stands where the system's programs are."""
+        if node not in self.drbd.nodes:
+            return ''
+        tools = f'{self.dir}/{node}/tools'
+        os.makedirs(tools, exist_ok=True)
+        for name in TOOLS:
+            with open(f'{tools}/{name}', 'w', encoding='ascii') as f:
+                f.write(f'#!/bin/sh\nexport STANDIN={self.drbd.path} STANDIN_NODE={node}\nexec {self.drbd.folder}/bin/{name} "$@"\n')
+            os.chmod(f'{tools}/{name}', 0o755)
+        return f'{self.drbd.nodes[node].mounts()} mount -t overlay tools -o lowerdir={tools}:/usr/sbin /usr/sbin; '
+
+    def close(self):
+        if self.drbd:
+            self.end_all()
+            self.drbd.close()
+            self.drbd = None
+        super().close()
+
+    def power_off(self, node):
+        """Its kernel first: it does not live to see that nothing else does."""
+        self.drbd.nodes[node].power_off()
+        super().power_off(node)
+        for other in self.drbd.nodes:
+            if other != node:
+                self.drbd.cut(node, other)
+        self.drbd.nodes[node].power_off()  # of what its programs have done meanwhile
+
+    def boot(self, node):
+        for other in self.drbd.nodes:
+            if other != node:
+                self.drbd.mend(node, other)
+        super().boot(node)
+
+    def volume(self, node, name):
+        listed = json.loads(self.cli(node, 'volume', 'list', '--json').stdout)['volumes']
+        return next((v for v in listed if v['name'] == name), None)
+
+    def copies(self, node, name):
+        v = self.volume(node, name)
+        return v and {c['server']: c['state'] for c in v['copies']}
+
+    def wait_copies(self, node, name, **wanted):
+        return self.wait(f'{name} to be {wanted}', lambda: self.copies(node, name) == wanted)
+
+    def within(self, node, script, data=b''):
+        """What a program on that node does with the volume."""
+        r = subprocess.run(['nsenter', '-t', str(self.tree(node)[0]), '-m', 'sh', '-c', script], input=data,
+                           capture_output=True, check=False)
+        check(r.returncode == 0, f'{script}: {r.stderr}')
+        return r.stdout
+
+    def write(self, node, name, data):
+        self.within(node, f'dd of=/dev/holdfast/volume/{name} bs={DATA} conv=notrunc,fsync status=none', data.ljust(DATA, b'\0'))
+
+    def read(self, node, name):
+        return self.within(node, f'dd if=/dev/holdfast/volume/{name} bs={DATA} count=1 status=none').rstrip(b'\0')
+
+
+def ready(c):
+    c.up()
+    for n in c.names:
+        c.wait_members(n, c.names)
+
+
+@pytest.mark.slow
+def test_volume(use_cluster):
+    """One command makes a volume; it moves with its data when its node dies, and a deleted one comes back."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '64M', '--thin', '--wait')
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    owner = c.wait_group('n1', 'db')['current']
+    c.write(owner, 'db', b'precious')
+    for _ in range(2):  # the second time there is nothing to do
+        c.cli(owner, 'volume', 'resize', 'db', '128M', '--wait', '--timeout', '60')
+    with Varlink(c.socket(owner)) as agent:
+        for name in ('before', 'again', 'later'):
+            job = agent.call('VolumeSnapshot', volume='db', name=name)['parameters']['job']
+            reply = agent.call('JobGet', job=job, wait_us=15000000)['parameters']
+            check(reply['job'].get('state') == 'succeeded', f'the job is {reply}')
+    heir = 'n2' if owner == 'n1' else 'n1'
+    c.power_off(owner)
+    c.wait_group(heir, 'db', current=[heir])
+    check(c.read(heir, 'db') == b'precious', 'data are lost')
+    c.write(heir, 'db', b'newer')
+    c.boot(owner)
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.cli('n3', 'group', 'move', 'db', owner)
+    c.wait_group(heir, 'db', current=[owner])
+    check(c.read(owner, 'db') == b'newer', 'old data')
+    c.cli('n1', 'volume', 'delete', 'db', '--yes', '--wait')
+    c.cli('n1', 'volume', 'restore', 'db', '--wait')
+    owner = c.wait_group('n1', 'db')['current']
+    check(c.read(owner, 'db') == b'newer', 'a restored volume has other data')
+    c.cli('n1', 'volume', 'delete', 'db', '--purge', '--yes', '--wait')
+    c.wait('it to be gone', lambda: c.volume('n1', 'db') is None)
+
+
+def test_volume_cut(use_cluster):
+    """An owner that is cut off acknowledges nothing more, gives the volume up, and its copy is brought up to date."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
+    owner = c.wait_group('n3', 'db')['current']
+    heir = 'n2' if owner == 'n1' else 'n1'
+    c.write(owner, 'db', b'one')
+    c.cut(owner)
+    c.drbd.cut('n1', 'n2')
+    c.wait_group('n3', 'db', current=[heir])
+    check(c.read(heir, 'db') == b'one', 'data are lost')
+    c.write(heir, 'db', b'two')
+    c.wait('the old owner to give it up', lambda: not c.drbd.nodes[owner].tops)
+    c.mend(owner)
+    c.drbd.mend('n1', 'n2')
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    check(c.read(heir, 'db') == b'two', 'the wrong copy was kept')
+    report(f'taken over from {owner}, whose copy was brought up to date')
+
+
+@pytest.mark.slow
+def test_volume_kept(use_cluster):
+    """People's changes leave volumes alone, also a file put in place by hand; an order goes on if who was asked dies."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '64M')
+    c.kill_agent('n3')
+    c.start('n3')
+    c.wait_copies('n1', 'db', n1='complete', n2='complete')
+    c.wait_group('n1', 'db')
+    c.detection = '400ms'
+    new = f'{c.dir}/new.conf'
+    with open(new, 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n1'))
+    c.wait_members('n1', c.names)
+    c.cli('n1', 'config', 'apply', new, '--yes')
+    c.wait_copies('n2', 'db', n1='complete', n2='complete')
+    c.wait_group('n2', 'db')
+    c.kill_agent('n2')
+    c.write_config('n2')
+    c.start('n2')
+    c.wait_members('n2', c.names)
+    c.wait_copies('n2', 'db', n1='complete', n2='complete')
+    c.wait_group('n2', 'db')
+
+
+@pytest.mark.slow
+def test_volume_waits(use_cluster):
+    """A volume is created while one of its nodes is off: who waits for it is told so, and it is finished when the node is back."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.power_off('n2')
+    c.wait_members('n1', ['n1', 'n3'])
+    log = f'{c.dir}/create'
+    order = c.spawn('n3', [f'{BUILD}/bin/holdfast', '--socket', c.socket('n3'), 'volume', 'create', 'db', '8M', '--wait'], 'create')
+
+    def told():
+        with open(log, encoding='utf-8') as f:
+            return f.read()
+    c.wait('the reason', lambda: 'n2' in told())
+    said = told()
+    c.boot('n2')
+    c.wait('its end', lambda: order.poll() == 0)
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.power_off('n2')
+    c.wait_members('n1', ['n1', 'n3'])
+    c.cli('n1', 'volume', 'delete', 'db', '--purge', '--yes')
+    told = c.volume('n1', 'db')['message']
+    check('being removed' in told, f'it cannot be restored, and is said to be: {told}')
+    c.cli('n1', 'volume', 'create', 'db', '16M')  # its name is free, whatever becomes of n2
+    check(c.volume('n1', 'db')['bytes'] == 16 << 20, 'that is the old one')
+    c.boot('n2')
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.wait('the old one to be gone', lambda: len(json.loads(c.cli('n3', 'volume', 'list', '--json').stdout)['volumes']) == 1)
+    report(said.strip())
+
+
+@pytest.mark.slow
+def test_volume_resize(use_cluster):
+    """Without room on one node, or while it is off, a volume keeps its size, and who wants more is told why."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
+    c.wait_group('n3', 'db')
+
+    def refused(word):
+        r = c.cli('n3', 'volume', 'resize', 'db', '64M', '--wait', '--timeout', '30', check=False)
+        check(r.returncode == 1 and word in r.stderr and 'n2' in r.stderr, f'{r}')
+        check(c.volume('n3', 'db')['bytes'] == 8 << 20, f'the new size stays: {c.volume("n3", "db")}')
+        return r.stderr.strip()
+    c.drbd.nodes['n2'].free = 12 << 20
+    said = refused('12MiB left')
+    c.drbd.nodes['n2'].free = 1 << 30
+    c.power_off('n2')
+    c.wait_members('n1', ['n1', 'n3'])
+    said += '; ' + refused('cannot reach')
+    c.boot('n2')
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.cli('n3', 'volume', 'resize', 'db', '64M', '--wait', '--timeout', '60')
+    report(said)
+
+
+@pytest.mark.slow
+def test_volume_full(use_cluster):
+    """A thin pool that is nearly full: its node says so, until there is room again."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
+    for percent, status in ((94.6, 'the thin pool of volumes on this node is 95 % full'), (20, 'healthy')):
+        c.drbd.nodes['n2'].pool_percent = percent
+        c.cli('n1', 'volume', 'snapshot', 'db', f's{percent:.0f}', '--wait')  # so that it is looked at now
+        c.wait(status, lambda status=status: status in c.cli('n2', 'status', check=False).stdout)
+
+
+@pytest.mark.slow
+def test_volume_killed(use_cluster):
+    """The agent that makes a snapshot is killed: the next one goes on where it was, and says that the snapshot has failed."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
+    owner = c.wait_group('n3', 'db')['current']
+    kernel = c.drbd.nodes[owner]
+    kernel.trouble = ('hang', kernel.count + 1)
+    with Varlink(c.socket(owner)) as agent:
+        job = agent.call('VolumeSnapshot', volume='db', name='monday')['parameters']['job']
+    c.wait('it to be under way', lambda: kernel.count >= kernel.trouble[1])
+    c.kill_agent(owner)
+    c.start(owner)
+    c.wait('the next agent to answer', lambda: c.status(owner))
+    check(c.events(owner, 'agent-resumed'), 'it did not go on')
+    for n in c.names:
+        with Varlink(c.socket(n)) as agent:
+            reply = agent.call('JobGet', job=job, wait_us=15000000)['parameters']['job']
+            check(reply['state'] == 'failed', f'{n} says of the job: {reply}')
+    # what the killed agent had started may take a moment to end
+    c.wait('it to be made', lambda: c.cli(owner, 'volume', 'snapshot', 'db', 'monday', '--wait', check=False).returncode == 0)
+    report(reply['message'])
+
+
+@pytest.mark.slow
+def test_volume_half_snapshot(use_cluster):
+    """One that only some copies could make is none, and can be made again."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
+    c.wait_group('n3', 'db')
+    kernel = c.drbd.nodes['n2']
+    c.cli('n2', 'volume', 'snapshot', 'db', 'tuesday', '--wait')
+    kernel.volumes['vg0/hf-1.wednesday'] = kernel.volumes['vg0/hf-1.tuesday']  # the name is taken there
+    refused = c.cli('n1', 'volume', 'snapshot', 'db', 'wednesday', '--wait', check=False)
+    check(refused.returncode == 1 and 'n2' in refused.stderr, refused)
+    del kernel.volumes['vg0/hf-1.wednesday']
+    c.wait('it to be made', lambda: c.cli('n1', 'volume', 'snapshot', 'db', 'wednesday', '--wait', check=False).returncode == 0)
+    report(refused.stderr.strip())
+
+
+@pytest.mark.slow
+def test_volume_duplicate_snapshot_name(use_cluster):
+    """A node was away while a snapshot was removed and made anew: its old one is not taken for the new one."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
+    c.wait_group('n3', 'db')
+    c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', '--wait')
+    c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+    c.kill_agent('n2')
+    c.drbd.nodes['n2'].volumes['vg0/hf-1.nightly'].time -= 86400  # a day passes
+    c.wait_group('n3', 'db', current='n1')
+    for how in (['--delete'], []):
+        c.cli('n3', 'volume', 'snapshot', 'db', 'nightly', *how, '--wait')
+    c.start('n2')
+    c.wait('n2 to join', lambda: c.cli('n2', 'server', 'start', 'n2', '--wait', check=False).returncode == 0)
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.cli('n3', 'group', 'stop', 'db', '--wait')
+
+    def places():
+        return sorted(s['servers'] for s in json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)['snapshots'])
+    c.wait('both to be listed', lambda: places() == [['n1'], ['n2']])
+    for command in (('restore', 'db', 'nightly', '--yes'), ('snapshot', 'db', 'nightly', '--mount', c.dir)):
+        refused = c.cli('n3', 'volume', *command, check=False)
+        check(refused.returncode == 1 and 'two snapshots' in refused.stderr, f'{refused}')
+    agent = Varlink(c.socket('n3'))  # as other clients do
+    job = agent.call('VolumeRestore', volume='db', snapshot='nightly')['parameters']['job']
+    c.wait('the order to fail', lambda: 'of another time' in json.dumps(agent.call('JobGet', job=job)))
+    c.cli('n3', 'server', 'stop', 'n2', '--wait', '--yes')
+    c.cli('n3', 'volume', 'restore', 'db', 'nightly', '--yes')
+    c.cli('n3', 'group', 'start', 'db')
+    c.wait('its data to come back', lambda: c.events('n1', 'volume-back'))
+    report(refused.stderr.strip())
+
+
+@contextlib.contextmanager
+def overtaken(c, node, method, words, **parameters):
+    """An order about db waits for its turn behind a slow snapshot of volume other, whose group is stopped, on `node`. What is done
+    meanwhile makes the order wrong: it has to fail with `words`, before any of its steps has touched a copy."""
+    kernel = c.drbd.nodes[node]
+    with Varlink(c.socket('n3')) as agent:
+        kernel.waits = 'lvcreate'
+        agent.call('VolumeSnapshot', volume='other', name='slow')
+        c.wait('the slow snapshot to begin', lambda: any('--snapshot' in w for w in kernel.log if 'hf-2.slow' in w))
+        job = agent.call(method, volume='db', **parameters)['parameters']['job']
+        yield
+        check(agent.call('JobGet', job=job)['parameters']['job']['state'] == 'running', 'the order has not waited')
+        kernel.waits = None
+        end = agent.call('JobGet', job=job, wait_us=15000000)['parameters']['job']
+    touched = [w for n in c.drbd.nodes.values() for w in n.log if any('.lost-' in word for word in w)]
+    check(not touched, f'its steps have begun: {touched}')
+    check(end['state'] == 'failed' and words in end['message'], f'the job is {end}')
+
+
+def with_other(c):
+    """The volumes that overtaken() needs. Returns who has db."""
+    ready(c)
+    for name in ('db', 'other'):
+        c.cli('n3', 'volume', 'create', name, '8M', '--thin', '--wait')
+    c.cli('n3', 'group', 'stop', 'other', '--wait')
+    return c.wait_group('n3', 'db')['current']
+
+
+@pytest.mark.slow
+def test_volume_restore_late(use_cluster):
+    """While a restore waits for its turn the group is started: the volume keeps its data."""
+    c = use_cluster(Volumes())
+    owner = with_other(c)
+    c.write(owner, 'db', b'old')
+    c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--wait')
+    c.write(owner, 'db', b'new')
+    c.cli('n3', 'group', 'stop', 'db', '--wait')
+    with overtaken(c, owner, 'VolumeRestore', 'volume db is in use', snapshot='monday'):
+        c.cli('n3', 'group', 'start', 'db', owner, '--wait')
+    for command in ('stop', 'start'):
+        c.cli('n3', 'group', command, 'db', '--wait')
+    check(c.read(c.wait_group('n3', 'db')['current'], 'db') == b'new', 'it has got the data of the snapshot')
+
+
+@pytest.mark.slow
+def test_volume_restore(use_cluster):
+    """Snapshots by a node without a copy: listed, read, and written back, though the agent that does it is killed."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--thin', '--wait')
+    owner = c.wait_group('n3', 'db')['current']
+    folder, device = f'{c.dir}/files', '/dev/holdfast/volume/db'
+    os.makedirs(folder)
+
+    def put(word):
+        c.within(owner, f'mount {device} {folder} && echo {word} > {folder}/word && umount {folder}')
+    c.within(owner, f'mkfs.ext4 -q {device}')
+    put('old')
+    c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--wait')
+    listed = json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)
+    check(json.loads(c.cli('n3', 'volume', 'snapshots', '1', '--json').stdout) == listed, 'by its id it has other snapshots')
+    check([(s['name'], sorted(s['servers']), s['bytes']) for s in listed['snapshots']] == [('monday', ['n1', 'n2'], 8 << 20)], f'{listed}')
+    put('new')
+
+    def snapshots():
+        return sorted(s['name'] for s in json.loads(c.cli('n3', 'volume', 'snapshots', 'db', '--json').stdout)['snapshots'])
+    c.cli('n3', 'volume', 'snapshot', 'db', '--keep-for', '1d')
+    first = snapshots()[0]
+    check(len(snapshots()) == 2 and first != 'monday', f'{snapshots()}')
+    c.wait('a second to pass', lambda: time.strftime('%Y%m%d-%H%M%S', time.gmtime(time.time() - 1)) > first)
+    c.cli('n3', 'volume', 'snapshot', 'db', '--keep-for', '500ms')
+    c.wait('the older one to go', lambda: first not in snapshots())
+    check('monday' in snapshots() and len(snapshots()) == 2, f'{snapshots()}')
+    said = c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--mount', folder).stdout
+    on = 'n1' if ' on n1 ' in said else 'n2'
+    check(c.within(on, f'cat {folder}/word; umount {folder}') == b'old\n', 'the snapshot has other data')
+    back = ('volume', 'restore', 'db', 'monday', '--yes')
+    refused = c.cli('n3', *back, check=False)
+    check(refused.returncode == 1 and 'is in use' in refused.stderr, f'{refused}')
+    c.cli('n3', 'group', 'stop', 'db', '--wait')
+    c.cli('n3', *back)
+    refused = c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--delete', check=False)
+    check(refused.returncode == 1, f'it removes what is needed: {refused}')
+    c.cli('n3', 'group', 'start', 'db', owner)
+    c.wait('it to begin', lambda: any(w[0] == 'lvchange' and 'vg0/hf-1.monday' in w for w in c.drbd.nodes[owner].log[-20:]))
+    c.kill_agent(owner)
+    c.start(owner)
+    owner = c.wait_group('n3', 'db')['current']
+    c.wait('the volume', lambda: os.path.islink(f'{c.drbd.nodes[owner].folder}/holdfast/volume/db'))
+    check(c.within(owner, f'mount {device} {folder}; cat {folder}/word; umount {folder}') == b'old\n', 'it has not got its data back')
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    check(c.events(owner, 'volume-back'), 'no event tells of it')
+    names = sorted(s['name'] for s in json.loads(c.cli('n3', 'volume', 'snapshots', '--json').stdout)['snapshots'])
+    check(len(names) == 3 and names[1].startswith('lost-'), f'what was there before is not kept: {names}')
+    report(f'read on {on}')
+
+
+@pytest.mark.slow
+def test_volume_restore_backing_device(use_cluster):
+    """A file system on a volume that gets older data back is mounted when they are there, though a node was off when that was ordered."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '64M', '--thin', '--wait')
+    owner = c.wait_group('n3', 'db')['current']
+    folder, device = f'{c.dir}/srv', '/dev/holdfast/volume/db'
+    os.makedirs(folder)
+    c.within(owner, f'mkfs.ext4 -q {device}')
+    c.groups = (f'( {{ name = "app"; nodes = [ "n1", "n2" ]; resources = ( {{ type = "volume"; name = "disk"; volume = "db"; }}, '
+                f'{{ type = "disk"; name = "files"; device = "{device}"; mount_point = "{folder}"; depends = "disk"; }} ); }} )')
+    with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n1'))
+    c.cli('n1', 'config', 'apply', f'{c.dir}/new.conf', '--yes', '--stop-groups')
+    owner = c.wait_group('n3', 'app')['current']
+    c.within(owner, f'mountpoint -q {folder} && echo old >{folder}/word && sync')
+    c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--wait')
+    c.within(owner, f'echo new >{folder}/word && sync')
+    c.cli('n3', 'group', 'stop', 'app', '--wait')
+    c.power_off('n2')
+    c.wait_members('n1', ['n1', 'n3'])
+    c.cli('n3', 'volume', 'restore', 'db', 'monday', '--yes')
+    c.boot('n2')
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    c.cli('n3', 'group', 'start', 'app', 'n1')
+    c.wait('the file system', lambda: os.path.ismount(f'/proc/{c.tree("n1")[0]}/root{folder}'))
+    check(c.within('n1', f'cat {folder}/word') == b'old\n', 'it has other data')
+    check(not c.events('n1', 'resource-start-failed'), 'it was started too early')
+
+
+@pytest.mark.slow
+def test_volume_group_stays(use_cluster):
+    """Another volume group would hide the data of a volume: `config check` and `apply` say so."""
+    c = use_cluster(Volumes())
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
+    new = f'{c.dir}/new.conf'
+    with open(new, 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n1').replace('"vg0"', '"vg1"'))
+    for words in (('check', new), ('apply', new, '--yes')):
+        refused = c.cli('n1', 'config', *words, check=False)
+        check(refused.returncode != 0 and 'would hide the data of volume "db"' in refused.stdout + refused.stderr, f'{words}: {refused}')
+    report(refused.stderr.strip())
+
+
+def test_volume_first(use_cluster):
+    """From a cluster that serves an address to a volume in it: one command, and the address answers all the time."""
+    c = use_cluster(Volumes(storage=''))
+    ready(c)
+    c.wait_stable()
+    refused = c.cli('n3', 'volume', 'create', 'db', '8M', check=False)
+    check(refused.returncode == 1 and '--volume-group' in refused.stderr, f'{refused}')
+    w = c.start_watch()
+    since = w.now()
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--volume-group', 'vg0/pool', '--thin', '--wait')
+    outage = w.outage_ms(since, w.now())
+    check(outage < 300, f'the address did not answer for {outage} ms')
+    c.wait_copies('n1', 'db', n1='complete', n2='complete')
+    again = c.cli('n3', 'volume', 'create', 'more', '8M', '--volume-group', 'vg1', check=False)
+    check(again.returncode == 1 and 'has volume group "vg0"' in again.stderr, f'{again}')
+    gone = c.cli('n3', 'node', 'remove', 'n2', '--yes', check=False)
+    check(gone.returncode == 1 and 'n2 has a copy of volume db' in gone.stderr, f'{gone}')
+    report(f'the longest silence was {outage:.0f} ms')
+
+
+@pytest.mark.slow
+def test_volume_split(use_cluster):
+    """A person has used the older copy: its data stay, once both nodes are in the cluster and he says so."""
+    c = use_cluster(Volumes())
+    owner = with_other(c)
+    heir = 'n2' if owner == 'n1' else 'n1'
+    c.power_off(heir)
+    alone = c.drbd.nodes[owner]
+    c.wait('writes to go on alone', lambda: c.copies('n3', 'db')[heir] != 'complete' and not any(r.frozen for r in alone.resources.values()))
+    c.write(owner, 'db', b'lost')
+    c.power_off(owner)
+    c.boot(heir)
+    c.wait('it to be taken', lambda: c.cli('n3', 'volume', 'promote', 'db', heir, '--accept-data-loss', check=False).returncode == 0)
+    c.wait_group('n3', 'db', current=[heir])
+    c.write(heir, 'db', b'kept')
+    c.boot(owner)
+    c.wait('the split to be told', lambda: 'split' in c.copies('n3', 'db').values())
+    heal = ('volume', 'heal', 'db', '--keep', heir, '--wait')
+    out = f'node {owner} has a copy of volume db, and is not in the cluster'
+    c.wait_copies('n3', 'other', n1='complete', n2='complete')
+    with overtaken(c, heir, 'VolumeHeal', out, keep=heir):
+        c.cli('n3', 'server', 'stop', owner, '--yes', '--wait')
+    said = c.cli('n3', *heal, check=False).stderr
+    check(out in said, said)
+    c.cli('n3', 'server', 'start', owner, '--wait')
+    c.wait('both to be there', lambda: c.cli('n3', *heal, check=False).returncode == 0)
+    c.wait_copies('n3', 'db', n1='complete', n2='complete')
+    check(c.read(heir, 'db') == b'kept', 'the wrong copy was kept')
+    report(f'the data of {heir} stay')
+
+
+@pytest.mark.slow
+def test_volume_links(use_cluster):
+    """The copies keep off the clients' link; where they are told to use it all the same they leave it when it fails, and the group moves."""
+    c = use_cluster(Volumes(links=2))
+    ready(c)
+    c.cli('n3', 'volume', 'create', 'db', '8M', '--wait')
+    kernels = [c.drbd.nodes[n] for n in ('n1', 'n2')]
+
+    def goes_by(network):
+        return (all(r.link == 'Connected' and network in r.here for k in kernels for r in k.resources.values()) and
+                c.copies('n3', 'db') == {'n1': 'complete', 'n2': 'complete'})
+
+    def apply(storage=''):
+        c.more = c.more.replace('thin_pool = "pool";', f'thin_pool = "pool"; {storage}')
+        with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+            f.write(c.config_text('n1'))
+        c.cli('n1', 'config', 'apply', f'{c.dir}/new.conf', '--yes', '--stop-groups')
+    c.groups = (f'( {{ name = "web"; nodes = [ "n1", "n2" ]; accept_split_brain_risk = true; resources = ( {{ type = "volume"; name = "disk"; volume = "db"; }}, '
+                f'{{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }} ); }} )')
+    apply()
+    c.wait('the other link to be used', lambda: goes_by('10.91.'))
+    apply('copy_link = 1;')
+    c.wait('the link that was asked for', lambda: goes_by('10.90.'))
+    owner = c.wait_group('n3', 'web')['current']
+    heir = 'n2' if owner == 'n1' else 'n1'
+    c.write(owner, 'db', b'one')
+    c.cut(owner, 0)
+    c.drbd.cut('n1', 'n2', '10.90.')
+    begin = time.monotonic()
+    c.wait_group('n3', 'web', current=[heir])
+    took = time.monotonic() - begin
+    check(c.read(heir, 'db') == b'one', 'data are lost')
+    c.wait('the other link to be used', lambda: goes_by('10.91.'))
+    c.power_off(owner)
+    c.write(heir, 'db', b'two')
+    report(f'moved in {took:.1f} s')

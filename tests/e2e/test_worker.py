@@ -1,0 +1,219 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""holdfast-work, which checks the monitors: it is missing, replaced by an upgrade, killed, or its disk is gone. And holdfast-once is missing, or hangs."""
+import fcntl
+import os
+import shutil
+import signal
+import struct
+
+import pytest
+
+import test_kernel
+from lib import BIN, VIP, Cluster, check, never_two, sh
+from test_groups import Services, group, script
+
+pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+SHUTDOWN, AT_ONCE = 0x8004587d, 2  # of ext4: every later read fails
+
+
+def cluster():
+    def monitors(c):
+        return [script('own', [f'{c.dir}/svc', 'sapp', 'look'], 'target = "sapp"; restarts = 0; failovers = "nodes";'),
+                script('probe', [f'{c.dir}/svc', 'node', 'look'], 'nodes = [ "n1" ]; recovery = "none";'),
+                script('idle', ['/bin/true'], 'nodes = [ "n2" ]; recovery = "none";')]
+    return Services(lambda c: [group('app', [c.service('sapp')])], monitors=monitors)
+
+
+def read(path):
+    with open(path, encoding='utf-8') as f:
+        return f.read()
+
+
+def orders(c):
+    return [told for told in c.told('sapp') if told[1] != 'look']
+
+
+def copy_programs(c, *programs):
+    """n1 runs copies of these programs, in the folder bin."""
+    os.makedirs(f'{c.dir}/bin', exist_ok=True)
+    for name in ('holdfastd', 'holdfast-channel', 'holdfast-manager', 'holdfast-once', *programs):
+        shutil.copy(f'{BIN}/{name}', f'{c.dir}/bin')
+    c.programs['n1'] = f'{c.dir}/bin'
+
+
+def begin(c, *programs):
+    copy_programs(c, *programs)
+    c.up().ready('app')
+    c.cli('n2', 'group', 'move', 'app', 'n1', '--wait', check=False)
+    c.wait_group('n2', 'app', current=['n1'])
+    return orders(c)
+
+
+def kill(c, name):
+    def named(pid):
+        try:
+            with open(f'/proc/{pid}/comm', encoding='utf-8') as f:
+                return f.read().strip() == name[:15]
+        except OSError:  # a check that has ended
+            return False
+    deaths = len(c.events('n1', 'monitors-died'))
+    os.kill(next(filter(named, c.tree('n1'))), signal.SIGKILL)  # parents stand before their children
+    c.wait(f'the end of {name} to be told', lambda: len(c.events('n1', 'monitors-died')) > deaths)
+
+
+def still_checks(c):
+    c.order('node', 'look')
+    c.wait_monitor('n1', 'probe', 'Error', 'n1')
+    c.repair('node', 'look')
+    c.wait_monitor('n1', 'probe', 'Normal', 'n1')
+
+
+def test_worker_missing(use_cluster):
+    """That is said, nothing moves, and the program is found once it is there."""
+    c = use_cluster(cluster())
+    told = begin(c)
+    c.wait('it to be said', lambda: any('cannot run holdfast-work: No such file' in str(e) for e in c.events('n1', 'monitors-died')))
+    refused = c.run_in('n1', f'{c.dir}/bin/holdfastd', '--hand-over', '--config', f'{c.dir}/n1/conf', check=False)
+    check(refused.returncode == 75 and 'holdfast-work is missing' in refused.stderr, f'{refused}')
+    with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n2').replace('"own"', '"renamed"'))
+    refused = c.cli('n2', 'config', 'apply', f'{c.dir}/new.conf', '--yes', check=False)
+    check(refused.returncode and 'cannot run holdfast-work' in refused.stdout + refused.stderr, f'{refused}')
+    shutil.copy(f'{BIN}/holdfast-work', f'{c.dir}/new')
+    os.rename(f'{c.dir}/new', f'{c.dir}/bin/holdfast-work')
+    c.wait('the next try', lambda: (c.monitor('n1', 'probe')['statistics'] or {}).get('checks'), limit=60)
+    still_checks(c)
+    check(orders(c) == told, f'the service was touched: {orders(c)}')
+
+
+def test_worker_replaced(use_cluster):
+    """The agent goes on with the program that it began with, whatever has its name now."""
+    c = use_cluster(cluster())
+    told = begin(c, 'holdfast-work')
+    still_checks(c)
+    os.unlink(f'{c.dir}/bin/holdfast-work')
+    shutil.copy('/bin/false', f'{c.dir}/bin/holdfast-work')
+    for name in ('holdfast-monitor', 'holdfast-work'):
+        kill(c, name)
+        still_checks(c)
+    deaths = len(c.events('n1', 'monitors-died'))
+    c.apply(c.config_text('n1').replace('"own"', '"renamed"').replace('"idle"', '"n2-only"'))  # the monitors get other numbers
+    c.wait_monitor('n1', 'renamed', 'Normal', 'n1')
+    still_checks(c)
+    check(len(c.events('n1', 'monitors-died')) == deaths, 'the change has cost a process')
+    c.wait_monitor('n2', 'n2-only', 'Normal', 'n2')  # which has written the text anew, with its own paths
+    check(orders(c) == told, f'the service was touched: {orders(c)}')
+
+
+def test_worker_without_disk(use_cluster):
+    """The file system with the programs is gone: checks go on, also in a new process."""
+    c = use_cluster(cluster())
+    c.spares_managers = True  # without the disk no next one can start, and this test asks one what the checks find
+    folder, image = f'{c.dir}/bin', f'{c.dir}/image'
+    # Mounted for n1 alone: nodes of other scenarios would inherit the mount, and keep it.
+    mounts = f'mkfs.ext4 -q -d {folder} {image} 64M && mount -o loop {image} {folder} &&'
+    c.own_mounts = lambda node: mounts if node == 'n1' else ''
+    told = begin(c, 'holdfast-work')
+    c.wait_monitor('n1', 'probe', 'Normal', 'n1')
+    program = f'/proc/{c.agents["n1"].pid}/root{folder}/holdfast-work'
+    check(os.stat(program).st_dev != os.stat(folder).st_dev, 'n1 has no disk of its own')
+    with open(program, 'rb') as f:
+        os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+        fcntl.ioctl(f, SHUTDOWN, struct.pack('I', AT_ONCE))
+    check(sh('sh', '-c', program, check=False).returncode in (126, 127), 'the program can still be started')
+    still_checks(c)
+    kill(c, 'holdfast-monitor')
+    still_checks(c)
+    check(orders(c) == told, f'the service was touched: {orders(c)}')
+
+
+def edit_file(c, node):
+    """Its text is no longer the one that the agent ran by."""
+    with open(f'{c.dir}/{node}/conf', 'a', encoding='utf-8') as f:
+        f.write('# edited\n')
+
+
+def test_admin_tool_missing(use_cluster):
+    """No agent starts by a file that has errors or was not checked; one that runs goes on, and addresses are cleaned up."""
+    c = use_cluster(Cluster())
+    copy_programs(c, 'holdfast-work')
+    c.up().wait_stable()
+
+    def agent(config, *args):
+        return c.run_in('n1', f'{c.dir}/bin/holdfastd', '--config', config, '--node', 'n1', *args, check=False)
+    with open(f'{c.dir}/bad.conf', 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n1').replace(c.address('n2', 0), c.address('n3', 0)))
+    r = agent(f'{c.dir}/bad.conf')
+    check(r.returncode == 78 and 'in links is already used by node' in r.stderr, f'{r}')
+
+    os.unlink(f'{c.dir}/bin/holdfast-once')
+    with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n2').replace('"web"', '"web"; comment = "new"', 1))
+    c.cli('n2', 'config', 'apply', f'{c.dir}/new.conf', '--yes')
+    c.cli('n2', 'group', 'move', 'web', 'n1', '--wait', check=False)
+    c.wait('the address on n1', lambda: c.has_address('n1'))
+    c.kill_agent('n1')
+    edit_file(c, 'n1')
+    r = agent(f'{c.dir}/n1/conf')
+    check(r.returncode == 1 and 'cannot run holdfast-once' in r.stderr, f'{r}')
+    r = agent(f'{c.dir}/n1/conf', '--cleanup')
+    check(r.returncode == 0 and not c.has_address('n1'), f'{VIP} was left: {r}')
+
+    own = c.address('n1', 0)  # by mistake as the floating IP
+    with open(f'{c.dir}/bad.conf', 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n1').replace(f'{VIP}/24"', f'{own}/24"; interface = "eth0"'))
+    for how in ('without a check', 'after a check'):
+        r = agent(f'{c.dir}/bad.conf', '--cleanup')
+        check(f' {own}/' in c.run_in('n1', 'ip', '-o', 'address').stdout, f'{how} the address of the machine was removed: {r}')
+        shutil.copy(f'{BIN}/holdfast-once', f'{c.dir}/bin')
+
+
+def test_admin_tool_hangs(use_cluster):
+    """After a kill nothing waits for it, if the text is the one in force. For another text it is given up after 30 s."""
+    c = use_cluster(test_kernel.cluster())
+    copy_programs(c, 'holdfast-work')
+    c.up().wait_stable()
+    c.cli('n2', 'group', 'move', 'web', 'n1', '--wait', check=False)
+    _, w = test_kernel.ready(c)
+    os.unlink(f'{c.dir}/bin/holdfast-once')
+    with open(f'{c.dir}/bin/holdfast-once', 'w', encoding='ascii') as f:
+        f.write(f'#!/bin/sh\necho $$ >>{c.dir}/hung\nexec sleep 300\n')
+        os.fchmod(f.fileno(), 0o755)
+
+    def cleanup(result):
+        """As systemd runs it, before it starts the next agent."""
+        return c.spawn('n1', ['env', f'SERVICE_RESULT={result}', f'{c.dir}/bin/holdfastd', '--cleanup', '--config', f'{c.dir}/n1/conf'], 'cleanup.log')
+
+    def ended(what, process, limit):
+        c.wait(f'{what} to end', lambda: process.poll() is not None, limit=limit)
+        return process.returncode
+
+    def restart():
+        before = len(c.events('n1', 'agent-resumed'))
+        c.kill_agent('n1')
+        check(ended('--cleanup', cleanup('signal'), 9) == 0 and c.has_address('n1'), 'the address was not left to the next agent')
+        c.start('n1')
+        c.wait('the next agent to go on', lambda: c.status('n1') and len(c.events('n1', 'agent-resumed')) > before, limit=9)
+        test_kernel.path_on(c)
+    since = w.now()
+    restart()
+    with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
+        f.write(c.config_text('n2').replace('"web"', '"web"; comment = "new"', 1))
+    c.cli('n2', 'config', 'apply', f'{c.dir}/new.conf', '--yes')
+    c.wait('the new file on n1', lambda: '"new"' in read(f'{c.dir}/n1/conf') and not os.path.exists(f'{c.dir}/n1/state/config.pending'))
+    restart()
+    check(c.holders() == ['n1'] and not os.path.exists(f'{c.dir}/hung'), 'the group has moved, or holdfast-once was asked')
+    test_kernel.nothing_lost(c, w, since)
+
+    c.kill_agent('n1')
+    edit_file(c, 'n1')
+    cleaner = cleanup('exit-code')
+    c.wait('the address to go', lambda: not c.has_address('n1'))
+    check(cleaner.poll() is None, 'the address went only after the check')
+    c.start('n1')  # beside it, to wait only once
+    check(ended('the agent', c.agents['n1'], 60) == 1 and 'cannot run holdfast-once' in read(f'{c.dir}/n1.log'), 'the agent did not give up')
+    check(ended('--cleanup', cleaner, 60) == 0, '--cleanup has failed')
+    check(not any(os.path.exists(f'/proc/{pid}') for pid in read(f'{c.dir}/hung').split()), 'holdfast-once was left')
+    c.wait_owner(['n2', 'n3'])
+    never_two(w, since, w.now())

@@ -1,0 +1,100 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Runs pytest with our configuration on small test files, and checks the order and the report."""
+import itertools
+import os
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from harness import SESSION_VARIABLE, TOP, stalls
+
+TIMED = '''
+import os, time, pytest
+
+@pytest.fixture(autouse=True)
+def record(request):
+    start = time.monotonic()
+    time.sleep(0.1)
+    yield
+    with open('log', 'a') as log:
+        print(request.node.originalname, os.getpid(), start, time.monotonic(), file=log)
+
+each = pytest.mark.parametrize('number', range(4))
+
+@each
+@pytest.mark.serial
+def test_serial(number): pass
+
+@each
+def test_ordinary(number): pass
+
+@each
+@pytest.mark.group('one')
+def test_grouped(number): pass
+
+@each
+@pytest.mark.compute
+def test_compute(number): pass
+'''
+
+OUTCOMES = '''
+import os, pytest
+
+def test_passes(): pass
+def test_fails(): assert False
+def test_crashes_worker(): os._exit(1)
+
+@pytest.mark.parametrize('number', range(2))
+def test_skips(number): pytest.skip('a reason')
+
+@pytest.mark.serial
+def test_serial(): pass
+'''
+
+
+def run_pytest(directory, source, workers):
+    (directory / 'tests').mkdir()
+    (directory / 'tests/test_sample.py').write_text(source)
+    shutil.copy(f'{TOP}/tests/conftest.py', directory / 'tests')
+    shutil.copy(f'{TOP}/pytest.ini', directory)
+    variables = {name: value for name, value in os.environ.items() if not name.startswith('PYTEST')}
+    variables['PYTHONPATH'] = f'{TOP}/tests:{TOP}/tests/e2e'
+    one_processor = ['taskset', '-c', str(min(os.sched_getaffinity(0)))]
+    return subprocess.run([*one_processor, sys.executable, '-m', 'pytest', '-q', f'-n{workers}'],
+                          cwd=directory, env=variables, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.slow
+def test_markers_control_the_schedule(tmp_path):
+    result = run_pytest(tmp_path, TIMED, workers=4)
+    assert result.stdout.endswith('\n16 passed, 0 failed, 0 skipped\n'), result.stdout
+    runs = {}
+    for name, pid, start, end in map(str.split, (tmp_path / 'log').read_text().splitlines()):
+        runs.setdefault(name, []).append((float(start), float(end), pid))
+    for name in ('test_serial', 'test_compute'):  # one processor allows one compute test
+        assert all(a[1] <= b[0] for a, b in itertools.pairwise(sorted(runs[name]))), name
+    last_ordinary = max(end for _, end, _ in runs['test_ordinary'] + runs['test_grouped'])
+    assert last_ordinary <= min(runs['test_serial'])[0]
+    assert len({pid for _, _, pid in runs['test_grouped']}) == 1
+
+
+def test_failures_crashes_and_skips_are_reported(tmp_path):
+    result = run_pytest(tmp_path, OUTCOMES, workers=2)
+    assert result.returncode == 1
+    assert '\n2 skipped: a reason\n' in result.stdout
+    assert result.stdout.endswith('\n2 passed, 2 failed, 2 skipped\n'), result.stdout
+
+
+@pytest.mark.parametrize('log, output, expected', [
+    ('', 'Failure: wrong owner', 0),
+    ('500 !400000\n', 'Failure: wrong owner', 0),  # before the test began
+    ('2000 !30000\n3000 !30000\n', 'Failure: outage too long', 60),
+    ('2000 !60000\n', 'Failure: waited 60 s for: an owner', 0),
+    ('', 'Failure: waited 60 s for: an owner\nagents had no processor for 400 ms\n', 400),
+])
+def test_only_a_measured_pause_excuses_a_failure(tmp_path, monkeypatch, log, output, expected):
+    monkeypatch.setenv(SESSION_VARIABLE, str(tmp_path))
+    (tmp_path / 'stalls').write_text(log)
+    assert stalls.explaining_pause_ms(output, since_us=1000) == expected

@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The pytest plugin for tests of real daemons: cluster fixtures, and the monitors around them."""
+import contextlib
+import os
+import subprocess
+import time
+
+import pytest
+from _pytest.runner import runtestprotocol
+
+import execs
+import lib
+from harness import environment, session_path, stalls
+
+DIRECTORIES = ('tests/e2e/', 'tests/rest/')
+FAILED = pytest.StashKey[bool]()
+monitors = contextlib.ExitStack()
+
+
+@pytest.fixture
+def use_cluster(request):
+    """Returns a function that enters a cluster's context and leaves it after the test.
+
+    If the test has failed, the cluster prints the end of each node's log.
+    """
+    stack = contextlib.ExitStack()
+    yield stack.enter_context
+    failure = lib.Failure() if request.node.stash.get(FAILED, True) else None
+    stack.__exit__(failure and type(failure), failure, None)
+
+
+@pytest.fixture
+def cluster(use_cluster):
+    """Three started nodes with one floating IP in the group "web"."""
+    return use_cluster(lib.Cluster().up())
+
+
+@pytest.fixture(autouse=True)
+def isolate_cluster_test(request):
+    """Undoes what a cluster test leaves in this process, and checks that no secret was exposed."""
+    if not request.node.nodeid.startswith(DIRECTORIES):
+        yield
+        return
+    variables, offset = dict(os.environ), execs.size()
+    execs.secrets.clear()
+    yield
+    os.environ.clear()
+    os.environ.update(variables)
+    if 'shared_clusters' not in request.fixturenames or request.node.stash.get(FAILED, True):
+        lib.close_clusters()
+    with open(session_path('states'), 'a', encoding='ascii') as file:
+        file.write(''.join(f'{state}\n' for state in lib.seen_states))
+    secret = execs.find_secret(offset)
+    assert not secret, f'a program received {secret} as an argument, which every user can read'
+
+
+def start_monitors(test_ids):
+    """Starts the stall detector and the recorder of program arguments, once for the session."""
+    if os.path.exists(session_path('stalls')):
+        return
+    with open(session_path('stalls'), 'wb') as log:
+        # Without real-time priority the detector could not tell a pause from load.
+        if environment.has_full_root() and any(test.startswith(DIRECTORIES) for test in test_ids):
+            detector = monitors.enter_context(
+                subprocess.Popen([lib.build_helper('probe'), 'still'], stdout=log))
+            monitors.callback(detector.terminate)
+            monitors.enter_context(execs.recorded(lib.build_helper('execs', '-lbpf'),
+                                                  f'{lib.TOP}/tests/e2e/execs.bpf.c'))
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_node_collection_finished(ids):
+    start_monitors(ids)
+
+
+def pytest_collection_finish(session):
+    if not hasattr(session.config, 'workerinput') and not session.config.option.collectonly:
+        start_monitors([item.nodeid for item in session.items])
+
+
+def pytest_sessionfinish():
+    monitors.close()
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item, call):
+    report = (yield).get_result()
+    if call.excinfo and call.excinfo.errisinstance(lib.Skipped):
+        report.outcome = 'skipped'
+        report.longrepr = (str(item.path), item.location[1] + 1, f'Skipped: {call.excinfo.value}')
+    item.stash[FAILED] = report.failed
+
+
+def pytest_runtest_protocol(item, nextitem):
+    if not item.nodeid.startswith(DIRECTORIES):
+        return None
+    item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
+    for tries_left in reversed(range(stalls.TRIES)):
+        since = time.monotonic_ns() // 1000
+        reports = runtestprotocol(item, log=False, nextitem=nextitem)
+        failures = ''.join(report.longreprtext for report in reports if report.failed)
+        output = f'{failures}\n{reports[-1].capstderr}'
+        pause = failures and stalls.explaining_pause_ms(output, since)
+        if not pause or not tries_left:
+            break
+        error = next((line[1:].strip() for line in failures.splitlines() if line[:2] == 'E '), '')
+        item.user_properties.append(('repeated', f'paused for {pause} ms; {error[:200]}'))
+    for report in reports:
+        item.ihook.pytest_runtest_logreport(report=report)
+    item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
+    return True

@@ -1,0 +1,29 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Recognizes cluster tests that failed because the whole machine was paused.
+
+A hypervisor can stop a virtual machine for longer than the detection time. The nodes then fail
+over, correctly, and the test says nothing about the product. Such a test is repeated, and the
+summary lists it. A failure without a measured pause is never repeated.
+"""
+import re
+
+from harness import session_path
+
+TRIES = 3
+SPOILS_A_MEASUREMENT_MS = 50
+SPOILS_A_WAIT_MS = 150  # about the time after which a node counts as lost
+
+
+def paused_ms(since_us):
+    """Returns the total length of the pauses that `probe still` has logged since that time."""
+    with open(session_path('stalls'), encoding='ascii') as file:
+        pauses = re.findall(r'^(\d+) !(\d+)\n', file.read(), re.M)
+    return sum(int(length) for end, length in pauses if int(end) > since_us) // 1000
+
+
+def explaining_pause_ms(output, since_us):
+    """Returns the pause that can explain a failure with this output, or 0 if there is none."""
+    starved = re.findall(r'^agents had no processor for (\d+) ms$', output, re.M)
+    pause = paused_ms(since_us) + max(map(int, starved), default=0)
+    limit = SPOILS_A_WAIT_MS if 'Failure: waited' in output else SPOILS_A_MEASUREMENT_MS
+    return pause if pause >= limit else 0

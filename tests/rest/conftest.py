@@ -1,0 +1,13 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The cluster of the REST tests."""
+import pytest
+
+
+@pytest.fixture
+def r(use_cluster):
+    """Three nodes with an API server each. The test runs in the clients' network namespace."""
+    import rig  # imports jsonschema, which sessions without REST tests do not need
+    cluster = use_cluster(rig.Rig().up())
+    cluster.enter()
+    cluster.serve()
+    return cluster

@@ -1,0 +1,115 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The alert rules of the package, by promtool, on what the gateways of real nodes say in planned work and in real faults.
+
+Each stage of a story is what all nodes say at one moment, held for STAGE_MIN minutes: a fault of minutes in seconds."""
+import os
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from lib import report
+from rig import check, expect, lib
+from test_rest_service import PROMTOOL
+
+pytestmark = pytest.mark.root
+
+RULES = os.path.join(lib.TOP, 'packaging/prometheus/holdfast.rules.yml')
+STEP_S = 15
+STAGE_MIN = 12
+LOOKS = (3, 11)  # minutes into a stage: alerts of moments, and those that wait for long
+
+
+def scrape(r, used):
+    """(series, value) of all nodes that answer."""
+    out = {}
+    for name, gateway in r.main.items():
+        for line in expect(gateway.get('/metrics'), 200).body.decode().splitlines():
+            series, _, value = line.rpartition(' ')
+            metric, _, labels = series.partition('{')
+            if metric in used:
+                labels = f'job="c",instance="{name}"' + (f',{labels[:-1]}' if labels else '')
+                out[f'{metric}{{{labels}}}'] = value
+    return out
+
+
+def all_served(said):
+    """Some node knows each group that is wanted to be served, and nobody still tells of where it was a moment ago."""
+    def groups(metric):
+        return [re.search('group="([^"]*)"', s)[1] for s, v in said.items() if s.startswith(f'{metric}{{') and v == '1']
+    here = groups('holdfast_group_here')
+    return set(groups('holdfast_group_wanted')) <= set(groups('holdfast_group_online')) and len(here) == len(set(here))
+
+
+def quoted(text):
+    return "'" + text.replace("'", "''") + "'"
+
+
+def rule_test(stages):
+    """A file for `promtool test rules`; stages: (what all say, the alerts that are to ring)."""
+    n = STAGE_MIN * 60 // STEP_S
+    every = sorted({s for said, _ in stages for s in said})
+    lines = [f'rule_files: [{RULES}]', f'evaluation_interval: {STEP_S}s', 'tests:', f'  - interval: {STEP_S}s', '    input_series:']
+    for s in every:
+        values = ' '.join(f'{said[s]}+0x{n - 1}' if s in said else f'_x{n}' for said, _ in stages)
+        lines += [f'      - series: {quoted(s)}', f'        values: {quoted(values)}']
+    lines.append('    promql_expr_test:')
+    for i, (_, wanted) in enumerate(stages):
+        for minute in LOOKS:
+            rings = [a for a, late in wanted if minute == LOOKS[-1] or not late]
+            rings = [a for a in rings if a != 'HoldfastFailover' or minute == LOOKS[0]]
+            lines += ["      - expr: 'count by (alertname) (ALERTS{alertstate=\"firing\"})'", f'        eval_time: {i * STAGE_MIN + minute}m',
+                      '        exp_samples:' + ('' if rings else ' []')]
+            for a in sorted(set(rings)):
+                lines += [f"          - labels: '{{alertname=\"{a}\"}}'", f'            value: {rings.count(a)}']
+    return '\n'.join(lines) + '\n'
+
+
+def test_alerts(r):
+    """Planned work rings nothing; a node that is cut off, and the loss of the quorum, ring what they are."""
+    tool = shutil.which('promtool') or PROMTOOL
+    if not os.path.exists(tool):
+        pytest.skip('promtool is missing: packaging/install-deps tools')
+    with open(RULES, encoding='utf-8') as f:
+        used = set(re.findall(r'holdfast_\w+', f.read()))
+    r.tidy()
+    stages = []
+
+    def stage(*wanted):
+        down = any(alert == 'HoldfastGroupDown' for alert, _ in wanted)
+        said = r.wait('the groups to be served' if not down else 'the groups to be down',
+                      lambda: (lambda s: s if all_served(s) != down else None)(scrape(r, used)))
+        stages.append((said, wanted))
+    stage()
+    r.do('server1', 'group', 'move', 'failover1', 'server2')
+    stage()
+    r.do('server1', 'server', 'stop', 'server3', '--yes')
+    stage()
+    r.do('server1', 'server', 'start', 'server3')
+    r.do('server1', 'group', 'stop', 'failover2')
+    stage()
+    r.do('server1', 'group', 'start', 'failover2')
+    r.do('server1', 'cluster', 'suspend')
+    stage()
+    r.do('server1', 'cluster', 'resume')
+    r.tidy()
+    stage()
+    try:
+        r.isolate('server3')
+        r.wait('the group to fail over', lambda: r.state('groups/failover3')['current'] == 'server1')
+        r.wait('the loser to know', lambda: not r.status('server3')['quorate'])
+        stage(('HoldfastNodeLost', False), ('HoldfastFailover', False), ('HoldfastUnprotected', True))
+        r.isolate('server2')
+        r.wait('all to stop', lambda: not any(r.status(n)['quorate'] for n in r.names))
+        stage(*[('HoldfastGroupDown', False)] * 3)
+    finally:
+        for name in ('server2', 'server3'):
+            r.run_in(name, 'nft', 'delete', 'table', 'inet', 'alone', check=False)
+    r.tidy()
+    path = f'{r.dir}/alerts.yml'
+    with open(path, 'w', encoding='utf-8') as f:
+        f.write(rule_test(stages))
+    said = subprocess.run([tool, 'test', 'rules', path], capture_output=True, text=True, check=False)
+    check(said.returncode == 0, f'promtool: {said.stdout}{said.stderr}')
+    report(f'{len(stages)} stages, {len(stages[0][0])} series')

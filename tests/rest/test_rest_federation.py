@@ -1,0 +1,77 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Which of two sites is active: each example of the document of TCF-worker, run by the shell as it is printed, and what load balancers
+send. The agent is played by two_sites.py."""
+import subprocess
+
+import pytest
+
+import rig
+import two_sites
+from lib import report
+from rig import check
+
+pytestmark = pytest.mark.root
+
+ADDRESS = '192.168.64.9'
+AT = f'"http://{ADDRESS}:8080/tcf'
+BOTH = '[{"status":"active","name":"cluster1","id":"cluster_1"},{"status":"passive","name":"cluster2","id":"cluster_2"}]'
+EXAMPLES = [  # as printed; the reply and its status
+    (f'curl -X GET --location {AT}/status"', 'active', 200),
+    (f'curl -X GET {AT}/is_active"', 'active', 200),
+    (f'curl -X GET {AT}/clusters"', BOTH, 200),
+    (f'curl -X POST --location {AT}/toggle"', 'passive', 200),
+    (f'curl -X GET {AT}/is_active"', 'passive', 418),
+    (f'curl -X POST --location {AT}/promote"', 'active', 200),
+    (f'curl -X POST --location {AT}/promote"', 'active', 200),
+    (f'curl -X POST --location {AT}/demote"', 'passive', 200),  # the document has the path of promote here
+    (f'curl -X GET --location {AT}/status"', 'passive', 200),
+]
+CHECKS = [  # of HAProxy, by "option httpchk" alone, with an URI, and with http-check
+    b'OPTIONS /tcf/is_active HTTP/1.0\r\n\r\n',
+    b'GET /tcf/is_active HTTP/1.0\r\n\r\n',
+]
+
+
+def ask(command):
+    """The reply, and its status."""
+    done = subprocess.run(['sh', '-c', f'{command} -s -w " %{{http_code}}"'], capture_output=True, text=True, check=False)
+    text, _, status = done.stdout.rpartition(' ')
+    return text, int(status)
+
+
+def expect(command, *wanted):
+    got = ask(command)
+    check(got == wanted, f'{command}: {got}, not {wanted}')
+
+
+def balanced(gateway, status):
+    for request in CHECKS:
+        with gateway.raw(request) as s:
+            reply = rig.answer(s)
+        check(reply.status == status, f'{request}: {reply}')
+
+
+def test_federation(r):
+    rig.lib.sh('ip', '-n', r.ns('server1'), 'addr', 'add', f'{ADDRESS}/32', 'dev', 'lo')
+    rig.lib.sh('ip', '-n', r.ns('c'), 'route', 'add', ADDRESS, 'via', r.address('server1', 0))
+    world = two_sites.World(cluster1=ADDRESS, cluster2='192.168.64.10')
+    server = world.sites['cluster1'].serve(f'{r.dir}/federation.sock')
+    with rig.Gateway(r, 'server1', 8080, socket=f'{r.dir}/federation.sock', anonymous_role='admin') as gateway:
+        for command, text, status in EXAMPLES:
+            expect(command, text, status)
+        balanced(gateway, 418)
+        ask(f'curl -X POST {AT}/toggle"')
+        balanced(gateway, 200)
+        world.active = None
+        r.wait('nobody to be told that it is active', lambda: ask(EXAMPLES[1][0])[1] != 200)
+        for command, _, _ in EXAMPLES:
+            expect(command, '{"error":"etcd cannot be reached"}', 500)
+        balanced(gateway, 500)
+        gateway.configure(anonymous_role='info')
+        gateway.reload()
+        r.wait('orders to need a login', lambda: ask(EXAMPLES[3][0])[1] == 401)
+        world.active = 'cluster1'
+        r.wait('load balancers to need none', lambda: ask(EXAMPLES[1][0])[1] == 200)
+    server.shutdown()
+    server.server_close()
+    report(f'{len(EXAMPLES)} examples')

@@ -1,0 +1,171 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Every request example of the guide's chapter 3, run by the shell as it is printed: the cluster has the guide's names and
+addresses. The replies have the shape that is printed there, and operations really happen."""
+import json
+import os
+import subprocess
+
+import pytest
+
+import rig
+from lib import report
+from rig import check, once_free
+
+pytestmark = pytest.mark.root
+
+OK = {'code': 0, 'message': ''}
+UPTIME = {'days': 1, 'hours': 1, 'minutes': 1, 'seconds': 1}
+GROUPS = [{'name': 'failover1', 'status': 'Online', 'current': 'server1', 'resources': [{'name': 'fip1'}]}]
+RESOURCES = [{'name': 'fip1', 'type': 'fip', 'status': 'Online', 'current': 'server1', 'group': 'failover1'}]
+MONITORS = [{'name': 'fipw1', 'type': 'fip', 'status': 'Normal', 'servers': [{'name': 'server1', 'status': 'Normal'}]}]
+
+READ = [  # as printed; what comes beside "result", where a list stands for any number of such elements
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/cluster', {'cluster': {'name': 'cluster', 'status': 'Normal'}}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/cluster/toratio', {'cluster': {'toratio': 2}}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/servers', {'servers': [{'name': 'server1', 'status': 'Online'}]}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/servers/server1', {'servers': [{'name': 'server1', 'status': 'Online'}]}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/servers?select=name', {'servers': [{'name': 'server1'}]}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/groups', {'groups': GROUPS}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/groups/failover1', {'groups': GROUPS}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/groups?select=name', {'groups': [{'name': 'failover1'}]}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/groups/failover1?select=resources',
+     {'groups': [{'resources': [{'name': 'fip1'}]}]}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/resources', {'resources': RESOURCES}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/resources/fip1', {'resources': RESOURCES}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/resources?select=name', {'resources': [{'name': 'fip1'}]}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/monitors', {'monitors': MONITORS}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/monitors/fipw1', {'monitors': MONITORS}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/monitors?select=name', {'monitors': [{'name': 'fipw1'}]}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/metrics/groups/uptime',
+     {'groups': [{'name': 'failover1', 'current': 'server1', 'uptime': UPTIME}]}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/metrics/groups/failover1/uptime',
+     {'groups': [{'name': 'failover1', 'current': 'server1', 'uptime': UPTIME}]}),
+    ('curl -u user:password http://10.0.0.1:29009/api/v1/metrics/config/last-applied-date',
+     {'config': {'last-applied-date': '2023-07-17T01:19:03+09:00'}}),
+]
+
+# As printed, and what a client sees afterwards: path and values. In an order in which each has something to do; what begins
+# with no "curl" is a step of ours between them.
+OPERATE = [
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/suspend', 'cluster', {'status': 'Suspend'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/resume', 'cluster', {'status': 'Normal'}),
+    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/toratio/set -d '{ "ratio" : 2, "time" : "3d"}'""",
+     'cluster/toratio', {'toratio': 2}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/toratio/reset', 'cluster/toratio', {'toratio': 1}),
+    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/monitors/fipw1/suspend -d '{ "target" : "server1" }'""",
+     'monitors/fipw1', {'server1': 'Suspend'}),
+    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/monitors/fipw1/resume -d '{ "target" : "server1" }'""",
+     'monitors/fipw1', {'server1': 'Normal'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/resources/exec1/stop', 'resources/exec1', {'status': 'Offline'}),
+    ('resources/fip1/stop', 'resources/fip1', {'status': 'Offline'}),
+    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/resources/fip1/start -d '{ "target" : "server1" }'""",
+     'resources/fip1', {'status': 'Online', 'current': 'server1'}),
+    ('resources/exec1/start {"target": "server1"}', 'resources/exec1', {'status': 'Online'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/stop', 'groups/failover1',
+     {'status': 'Offline', 'current': 'None'}),
+    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/start -d '{ "target" : "server1" }'""",
+     'groups/failover1', {'status': 'Online', 'current': 'server1'}),
+    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/stop -d '{ "target" : "server1" }'""",
+     'groups/failover1', {'status': 'Offline', 'current': 'None'}),
+    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/start -d '{ "target" : "server1" }'""",
+     'groups/failover1', {'status': 'Online', 'current': 'server1'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/move', 'groups/failover1',
+     {'status': 'Online', 'current': 'server2'}),
+    ("""curl -u user:password -X POST http://10.0.0.1:29009/api/v1/groups/failover1/move -d '{ "target" : "server1" }'""",
+     'groups/failover1', {'status': 'Online', 'current': 'server1'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/stop', 'servers/server1', {'status': 'Offline'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/start', 'servers/server1', {'status': 'Online'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/reboot', 'power', {'server1': ['reboot']}),
+    ('servers/server1/start', 'servers/server1', {'status': 'Online'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/servers/server1/shutdown', 'power',
+     {'server1': ['reboot', 'shutdown']}),
+    ('servers/server1/start', 'servers/server1', {'status': 'Online'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/stop', 'servers', {'status': 'Offline'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/start', 'servers', {'status': 'Online'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/reboot', 'power',
+     {'server1': ['reboot', 'shutdown', 'reboot'], 'server2': ['reboot'], 'server3': ['reboot']}),
+    ('cluster/start', 'servers', {'status': 'Online'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/cluster/shutdown', 'power',
+     {'server2': ['reboot', 'shutdown'], 'server3': ['reboot', 'shutdown']}),
+    ('cluster/start', 'servers', {'status': 'Online'}),
+    ('curl -u user:password -X POST http://10.0.0.1:29009/api/v1/scripts/run '
+     r"""-d '{ "script" : "script.bat", "target" : "10.0.0.2", "timeout" : 60, "logdir" : "C:\tmp\script.log" }'""",
+     'ran', {'script.bat': 'server2'}),
+]
+
+
+def shape(value):
+    """Names of keys and kinds of values; of a list that of its elements, which must be alike."""
+    if isinstance(value, dict):
+        return {key: shape(v) for key, v in value.items()}
+    if isinstance(value, list):
+        kinds = [shape(v) for v in value]
+        check(all(k == kinds[0] for k in kinds), f'elements differ in shape: {value}')
+        return kinds[:1]
+    return type(value).__name__
+
+
+def curl(r, line):
+    """The line as it is; what we want besides stands in curl's own file of settings."""
+    with open(f'{r.dir}/.curlrc', 'w', encoding='ascii') as f:
+        f.write('silent\nshow-error\nmax-time = 60\nwrite-out = "\\n%{http_code} %{content_type}"\n')
+    out = subprocess.run(['sh', '-c', line], env={**os.environ, 'CURL_HOME': r.dir}, capture_output=True, text=True, check=False)
+    check(out.returncode == 0, f'{line}: exit {out.returncode}: {out.stderr}')
+    body, _, told = out.stdout.rpartition('\n')
+    code, _, kind = told.partition(' ')
+    method, path = 'POST' if ' -X POST ' in line else 'GET', '/api' + line.partition('/api')[2].partition(' ')[0]
+    return rig.examine(method, path, rig.Reply(int(code), {'Content-Type': kind}, body.encode()))
+
+
+def test_guide_reads(r):
+    """All requests for information."""
+    for line, wanted in READ:
+        reply = curl(r, line)
+        check(reply.status == 200, f'{line}: {reply}')
+        check(shape(reply.data) == shape({'result': OK, **wanted}), f'{line}: the guide has another shape: {reply}')
+        named = line.partition('/api/v1/')[2].partition('?')[0].split('/')[1:2]
+        if named and named[0] in ('server1', 'failover1', 'fip1', 'fipw1') and '?' not in line:
+            (kind, objects), = ((k, v) for k, v in reply.data.items() if k != 'result')
+            check([o['name'] for o in objects] == named, f'{line}: {kind} {objects}')
+    report(f'{len(READ)} examples')
+
+
+def seen(r, path, values):
+    """Whether a client sees these values by now, in every object of the reply."""
+    if path == 'power':
+        return all(r.powered(n) == done for n, done in values.items())
+    if path == 'ran':
+        return all(r.ran(script) == server for script, server in values.items())
+    data = r.main['server1'].get(path).data
+    objects = next(v for k, v in data.items() if k != 'result')
+    for o in objects if isinstance(objects, list) else [objects]:
+        flat = {**o, **{s['name']: s['status'] for s in o.get('servers', [])}}
+        if any(flat.get(k) != v for k, v in values.items()):
+            return False
+    return True
+
+
+def test_guide_operations(r):
+    """All operations, each followed until it is done."""
+    r.script(f'{r.dir}/scripts/script.bat', f'readlink /proc/self/ns/net >{r.dir}/script.bat-ran\n')
+    r.tidy()
+
+    def order(line):
+        path, _, body = line.partition(' ')
+        return curl(r, line) if path == 'curl' else r.main['server1'].ask('POST', path, body)
+    for line, path, values in OPERATE:
+        reply = once_free(r, lambda line=line: order(line))
+        check(reply.status == 200 and json.loads(reply.body) == {'result': OK}, f'{line}: {reply}')
+        r.wait(f'{path} to be {values} after {line}', lambda path=path, values=values: seen(r, path, values))
+    report(f'{sum(row[0].startswith("curl") for row in OPERATE)} examples')
+
+
+@pytest.mark.slow
+def test_stopped_cluster(r):
+    """Of a cluster that was stopped it is known that nothing runs: a client waits for that."""
+    main = r.main['server1']
+    rig.expect(once_free(r, lambda: main.post('cluster/stop')), 200)
+    for kind in ('servers', 'groups', 'resources', 'monitors'):
+        r.wait(f'{kind} to be offline', lambda kind=kind: seen(r, kind, {'status': 'Offline'}))
+    rig.expect(once_free(r, lambda: main.post('cluster/start')), 200)
+    r.wait('the servers to be online', lambda: seen(r, 'servers', {'status': 'Online'}))

@@ -1,0 +1,211 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What is refused, and how: wrong requests, users, versions and schemes, as docs/rest.md has it."""
+import json
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import rig
+from lib import report
+from rig import V1, check, expect
+
+pytestmark = pytest.mark.root
+
+LONG = 'x' * 200
+READS = [  # path, status, what the reason names
+    ('/page', 400, ''), ('/page/none.js', 400, ''), ('/api/v1', 400, ''), ('/api/v2/cluster', 400, ''), ('nothing', 400, 'nothing'), ('clusters', 400, ''),
+    ('cluster/status', 400, ''), ('servers/server1/status', 400, ''), ('metrics/groups', 400, ''),
+    ('servers/server9', 400, 'server9'), ('groups/nothing', 400, 'nothing'), ('resources/nothing', 400, 'nothing'),
+    ('monitors/nothing', 400, 'nothing'), ('metrics/groups/nothing/uptime', 400, 'nothing'), (f'servers/{LONG}', 400, ''),
+    ('servers/%00', 400, ''), ('servers/%0a%22%ff', 400, ''), ('servers/..%2fcluster', 400, ''),
+    ('servers?select=status', 400, 'select'), ('servers?select=resources', 400, 'select'), ('groups?select=resources', 400, 'select'),
+    ('cluster?select=name', 400, 'select'), ('servers?nothing=1', 400, 'nothing'),
+]
+METHODS = [  # method, path, what is allowed there
+    ('POST', 'cluster', 'GET'), ('POST', 'servers/server1', 'GET'), ('GET', 'cluster/resume', 'POST'),
+    ('GET', 'monitors/spare1/resume', 'POST'), ('PUT', 'cluster', 'GET'), ('DELETE', 'groups/failover1', 'GET'),
+    ('PATCH', 'cluster/resume', 'POST'), ('OPTIONS', 'cluster', 'GET'),
+]
+# What is refused for its body would do nothing, or nothing bad, if it were not.
+BODIES = [  # path, body, what the reason names
+    ('cluster/resume', '{', ''), ('cluster/resume', '[]', ''), ('cluster/resume', '"x"', ''), ('cluster/resume', '{} {}', ''),
+    ('cluster/resume', '\0', ''), ('cluster/resume', b'{"a": "\xff"}', ''), ('cluster/resume', '[' * 60000, ''),
+    ('cluster/resume', '{"force": true}', 'force'),
+    ('groups/start', '', 'target'), ('groups/start', '{"target": 1}', 'target'), ('groups/start', '{"target": null}', 'target'),
+    ('groups/start', '{"target": "server9"}', 'server9'), ('groups/start', '{"target": "server1", "force": true}', 'force'),
+    ('groups/nothing/start', '{"target": "server1"}', 'nothing'), ('groups/failover1/start', '{"target": "server9"}', 'server9'),
+    ('groups/nothing/move', '', 'nothing'), ('resources/nothing/start', '{"target": "server1"}', 'nothing'),
+    ('resources/nothing/stop', '', 'nothing'), ('servers/server9/start', '', 'server9'),
+    ('monitors/nothing/resume', '{"target": "server1"}', 'nothing'), ('monitors/spare1/resume', '{"target": "server9"}', 'server9'),
+    ('monitors/spare1/resume', '{"target": ["server1"]}', 'target'),
+    ('cluster/toratio/set', '', 'ratio'), ('cluster/toratio/set', '{"ratio": 2}', 'time'),
+    *[('cluster/toratio/set', '{"ratio": %s, "time": "2m"}' % n, 'ratio') for n in ('0', '-1', '10001', '"2"', '2.5', 'null', '1e3')],
+    *[('cluster/toratio/set', '{"ratio": 2, "time": %s}' % t, 'time')
+      for t in ('"31d"', '"721h"', '"0m"', '"-1m"', '"3"', '"m"', '"3s"', '"3 months"', '3', '""')],
+    ('cluster/toratio/set', '{"ratio": 1, "time": "2m"}', 'time'),
+    ('scripts/run', '{"target": "10.0.0.1"}', 'script'), ('scripts/run', '{"script": "true"}', 'target'),
+    ('scripts/run', '{"script": "../asked", "target": "10.0.0.1"}', 'script'),
+    ('scripts/run', '{"script": "true", "target": "10.0.0.99"}', '10.0.0.99'),
+    ('scripts/run', '{"script": "true", "target": "10.0.0.1", "timeout": 0}', 'timeout'),
+    ('scripts/run', '{"script": "true", "target": "10.0.0.1", "timeout": "60"}', 'timeout'),
+    ('scripts/run', '{"script": "true", "target": "10.0.0.1", "logdir": 5}', 'logdir'),
+]
+
+
+def named(what, reply, status, word):
+    check(reply.status == status, f'{what}: {status} expected: {reply}')
+    result = reply.data['result']
+    said = result['message'] if what.startswith('POST') else result.get('detail', '')
+    check(word in said and said not in rig.MESSAGES[400], f'{what}: the reason should name {word}: {reply}')
+
+
+def test_wrong_requests(r):
+    """Each by the documented status and message, on one connection, which outlives them."""
+    with r.gateway() as g, g.client() as c:
+        for path, status, word in READS:
+            named(f'GET {path}', c.get(path), status, word)
+        for method, path, allowed in METHODS:
+            reply = expect(c.ask(method, path), 405)
+            check(reply.headers.get('Allow') == allowed, f'{method} {path}: Allow: {reply.headers.get("Allow")}')
+        for path, body, word in BODIES:
+            named(f'POST {path} {body[:80]!r}', c.ask('POST', path, body), 400, word)
+        body = '{"target": "server1"' + ' ' * 65536 + '}'
+        expect(g.ask('POST', 'groups/start', body), 413)
+        expect(g.ask('POST', 'groups/start', iter([body.encode()])), 413)  # in chunks: nobody says before how much it is
+        for large in (b' ' * 5000000, iter([b' ' * 50000] * 100)):  # Python looks for the answer only when it has sent all
+            expect(g.ask('POST', 'groups/start', large), 413)
+        with g.raw(rig.head('GET', V1 + 'cluster', 'user', 'X-Long: ' + 'x' * 9000) + b'\r\n') as s:
+            rig.examine('GET', V1 + 'cluster', expect(rig.answer(s), 431))
+        with g.raw(rig.head('GET', V1 + 'cluster', 'user', *['X-Long: ' + 'x' * 1000] * 40) + b'\r\n') as s:
+            check(rig.answer(s).status in (413, 431), 'a head over all limits')
+        expect(g.get('cluster'), 200)
+    report(f'{len(READS) + len(METHODS) + len(BODIES) + 4} requests')
+
+
+LOGINS = [  # header, status
+    (None, 401), ('', 401), ('Basic', 401), ('Basic !!!', 401), ('Basic dXNlcg==', 401), ('Bearer dXNlcjpwYXNzd29yZA==', 401),
+    (rig.basic('user', ''), 401), (rig.basic('user', 'Password'), 401), (rig.basic('user', 'password '), 401),
+    (rig.basic('', 'password'), 401), (rig.basic('nobody-at-all', 'password'), 401), (rig.basic('locked', 'password'), 401),
+    (rig.basic('u' * 300, 'password'), 401), (rig.basic('user', 'p' * 600), 401), (rig.basic('user\0', 'password'), 401),
+    (rig.basic('stranger', 'password'), 403), (rig.basic('closed', 'password'), 403),
+    (rig.basic('reader', 'password'), 200), (rig.basic('odd', rig.ODD), 200), (rig.basic('user', 'password'), 200),
+]
+NOTHING = 'groups/nothing/stop'  # who may operate is told that there is none, whatever the cluster does meanwhile
+MAY = 400
+
+
+@pytest.mark.slow
+def test_users(r):
+    """Who may read, who may operate, who neither; by the groups of the system or those that are configured."""
+    with r.gateway(lockout_failures=0) as g:
+        for header, status in LOGINS:
+            with g.client(None) as c:
+                reply = expect(c.ask('GET', 'servers', headers={'Authorization': header} if header is not None else {}), status)
+                check(status != 401 or reply.headers.get('WWW-Authenticate', '').startswith('Basic '), f'{header}: {reply.headers}')
+        expect(g.get('nothing', user=None), 401)  # who is not logged in learns nothing
+        for user, status in (('reader', 403), ('stranger', 403), ('closed', 403), ('user', MAY)):
+            with g.client(user) as c:
+                expect(c.post(NOTHING), status)
+                check(status == MAY or f'{V1}{NOTHING} by user {user} from 10.0.0.254: refused' in g.log(), g.log())
+    with r.gateway(read_groups=['stranger'], operate_groups=['reader', 'nobody-at-all']) as g:  # their own, primary groups
+        for user, read, operate in (('stranger', 200, 403), ('reader', 200, MAY), ('user', 403, 403)):
+            with g.client(user) as c:
+                expect(c.get('cluster'), read)
+                expect(c.post(NOTHING), operate)
+    report(f'{len(LOGINS)} logins')
+
+
+@pytest.mark.slow
+def test_scheme(r):
+    """The wrong one of http and https is answered in its own language."""
+    for served, tried in (('http', 'https'), ('https', 'http')):
+        with r.gateway(scheme=served) as g:
+            expect(g.get('cluster'), 200)
+            g.keys['scheme'] = tried  # what the client takes it for
+            expect(g.get('cluster'), 405)
+            expect(g.post('monitors/spare1/resume'), 405)
+
+
+SINCE = {  # what came with which version
+    1: [('GET', 'groups/failover1?select=resources', None)],
+    2: [('GET', 'cluster/toratio', None), ('POST', 'cluster/toratio/set', {'ratio': 1}), ('POST', 'cluster/toratio/reset', None),
+        ('POST', 'scripts/run', {'script': 'true', 'target': '10.0.0.2'})],
+    3: [('GET', 'metrics/groups/uptime', None), ('GET', 'metrics/groups/failover1/uptime', None),
+        ('GET', 'metrics/config/last-applied-date', None)],
+}
+
+
+@pytest.mark.slow
+def test_versions(r):
+    """Of an older version later paths and fields are unknown."""
+    r.script(f'{r.dir}/scripts/true', 'true\n')
+    for version in range(4):
+        with r.gateway(api_version=f'1.{version}') as g, g.client() as c:
+            group, resource = c.get('groups/failover1').data['groups'][0], c.get('resources/fip1').data['resources'][0]
+            check(('resources' in group, 'group' in resource) == (version > 0, version > 0), f'1.{version}: {group}, {resource}')
+            for since, requests in SINCE.items():
+                for method, path, body in requests:
+                    reply = rig.once_free(r, lambda a=(method, path, body): c.ask(*a))
+                    check(reply.status == (200 if version >= since else 400), f'1.{version}: {method} {path}: {reply}')
+
+
+@pytest.mark.slow
+def test_rejected_operations(r):
+    """What the cluster does not do: 409, its own sentence, and a word that programs know."""
+    main = r.main['server1']
+
+    def no(reason, path, **parameters):
+        reply = main.post(path, **parameters)
+        said = reply.data['result'].get('reason')
+        check(reply.status == 409 and reason in (None, said), f'{path} should be refused, {reason}: {reply}')
+
+    r.tidy()
+    for path, flag in (('groups/failover1/stop', 'slow-stop-exec1'), ('groups/failover1/start', 'slow-start-exec1')):
+        r.flag(flag)
+        expect(main.post(path, target='server1'), 200)
+        for other in ('groups/failover1/stop', 'groups/failover1/move', 'resources/exec1/stop'):
+            no('busy', other)
+        no('busy', 'groups/failover1/start', target='server1')
+        r.wait('its state to show it', lambda: r.state('groups/failover1')['status'].endswith('Pending'))
+        r.flag(flag, False)
+        r.settle_group('failover1')
+    expect(main.post('groups/failover1/stop'), 200)
+    r.settle_group('failover1')
+    no(None, 'groups/failover1/move')
+    expect(main.post('groups/failover1/start', target='server1'), 200)
+    r.settle_group('failover1')
+    expect(rig.once_free(r, lambda: main.post('cluster/suspend')), 200)
+    no('suspended', 'groups/failover1/move')
+    expect(rig.once_free(r, lambda: main.post('cluster/resume')), 200)
+    no(None, 'scripts/run', script='no-such-script', target='server1')
+    r.cut('server3')
+    r.wait('server3 to be alone', lambda: not (r.status('server3') or {}).get('quorate', True))
+    line = r.run_in('server3', 'curl', '-ksu', 'user:password', '-X', 'POST', 'https://127.0.0.1:29009/api/v1/groups/failover2/move')
+    check(json.loads(line.stdout)['result'].get('reason') == 'no-quorum', f'alone: {line.stdout}')
+    no('needed', 'servers/server2/stop')
+    r.mend('server3')
+
+
+@pytest.mark.slow
+def test_concurrent_operations(r):
+    """Of two operations on one object one is accepted, wherever they are given, and until it is done no other."""
+    r.tidy()
+    for path, slow in (('groups/failover1/stop', 'slow-stop-exec1'), ('servers/server2/stop', 'slow-stop-exec2')):
+        r.flag(slow)
+        with r.main['server1'].client() as a, r.main['server2'].client() as b, ThreadPoolExecutor(2) as pool:
+            for c in (a, b):
+                expect(c.get('cluster'), 200)  # logged in
+            replies = list(pool.map(lambda c, path=path: c.post(path), (a, b)))
+            check(sorted(reply.status for reply in replies) == [200, 409], f'{path} twice at once: {replies}')
+            expect(max(replies, key=lambda reply: reply.status), 409, 'busy')
+        r.flag(slow, False)
+    with r.main['server1'].client() as c:
+        while True:
+            r.wait('server2 to stop', lambda: r.state('servers/server2')['status'] == 'Offline')
+            expect(c.post('servers/server2/start'), 200)
+            reply = c.post('servers/server2/stop')
+            if reply.status != 200:  # else a view had it already: we were too slow
+                break
+        expect(reply, 409, 'busy')  # it is heard, and no view has it yet
+    r.wait('server2 to start', lambda: r.state('servers/server2')['status'] == 'Online')
+    expect(r.main['server1'].post('groups/failover1/start', target='server1'), 200)

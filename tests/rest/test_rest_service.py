@@ -1,0 +1,347 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The gateway as a service: its processes, settings and certificate, its agent, and what it tells of the cluster."""
+import glob
+import json
+import os
+import shutil
+import signal
+import socket
+import ssl
+import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import rig
+from lib import report
+from rig import V1, check, expect, lib
+from test_joining import memory
+from test_local_security import ASK, FIND, outcome, run_as
+
+pytestmark = pytest.mark.root
+
+PROMTOOL = '/usr/local/lib/holdfast-test/promtool'
+
+
+def test_reload(r):
+    """Settings change under clients that never pause, and none of their requests is lost; a wrong file changes nothing."""
+    with r.gateway(operate_groups=['holdfast', 'admims']) as g, ThreadPoolExecutor(2) as pool:
+        r.wait('the misspelt group to be told', lambda: 'operate_groups: there is no group "admims"' in g.log())
+        enough = threading.Event()
+
+        def ask_on():
+            n = 0
+            with g.client(look=False) as c:
+                while not enough.is_set():
+                    expect(c.get('groups'), 200)
+                    n += 1
+            return n
+
+        def serves(version):
+            return ('resources' in g.get('groups/failover1').data['groups'][0]) == (version != '1.0')
+        busy = [pool.submit(ask_on) for _ in range(2)]
+        try:
+            for version in ('1.0', '1.3') * 5 + ('1.0',):
+                g.configure(api_version=version)
+                g.reload()
+                r.wait(f'version {version} to be served', lambda version=version: serves(version))
+            g.configure(api_version='7.0')
+            g.reload()
+            r.wait('the error to be told', lambda: f'{g.config}:' in g.log())
+            check(serves('1.0'), 'what was in force stays')
+        finally:
+            enough.set()
+        report(f'{sum(b.result() for b in busy)} requests, none lost')
+
+
+@pytest.mark.slow
+def test_graceful_stop(r):
+    """What has begun is answered first; nobody new is let in."""
+    r.script(f'{r.dir}/scripts/wait', f': >{r.dir}/wait-began\nwhile [ ! -e {r.dir}/wait-end ]; do sleep 0.05; done\n')
+
+    def closed():
+        try:
+            g.raw().close()
+        except ConnectionRefusedError:
+            return True
+        except ConnectionResetError:  # it closed its socket before it accepted us: ask again
+            pass
+        return False
+    with r.gateway() as g, ThreadPoolExecutor(1) as pool:
+        running = pool.submit(g.post, 'scripts/run', script='wait', target='server2')
+        r.wait('the script to run', lambda: os.path.exists(f'{r.dir}/wait-began'))
+        g.process.terminate()
+        r.wait('it to listen no more', closed)
+        r.flag('wait-end')
+        expect(running.result(), 200)
+        check(g.process.wait(lib.PATIENCE) == 0, f'exit code {g.process.returncode}')
+
+
+def facts(pid):
+    with open(f'/proc/{pid}/status', encoding='ascii') as f:
+        return {key: value.split() for key, _, value in (line.partition(':') for line in f)}
+
+
+@pytest.mark.slow
+def test_processes(r):
+    """Who reads what clients send has no rights, and when it dies another takes its place."""
+    own = str(rig.ID + len(rig.GROUPS) + list(rig.USERS).index('holdfast-rest'))
+    with r.gateway() as g:
+        expect(g.get('cluster'), 200)
+
+        def workers():
+            return {pid: facts(pid) for pid in r.tree(g.name) if facts(pid)['Uid'][0] == own}
+        (pid, about), = workers().items()
+        check(about['Uid'] == [own] * 4 and about['Gid'] == [own] * 4, f'{about["Uid"]} {about["Gid"]}')
+        check(about['NoNewPrivs'] == ['1'] and all(int(about[c][0], 16) == 0 for c in ('CapEff', 'CapPrm', 'CapInh', 'CapAmb')),
+              f'{about}')
+        os.kill(pid, signal.SIGKILL)
+        r.wait('another', lambda: pid not in r.tree(g.name) and workers())
+        expect(g.get('cluster'), 200)
+
+
+@pytest.mark.slow
+def test_compromised_process(r):
+    """Whoever has the process that strangers reach finds no key of the cluster in it. He can operate in anybody's name, and no more."""
+    with open(f'{r.dir}/key', encoding='ascii') as f:
+        key = next(word for word in f.read().split() if len(word) == 64)
+    calls = [('Introduce', {'user': 'root'}), ('RatioReset', {}), ('ConfigGet', {}), ('ConfigPrepare', {'id': 'x'}), ('VolumeStep', {'volume': 1, 'step': 'down'}),
+             ('Lower', {'access': 'admin', 'origin': 'server1', 'uid': 0}), ('PeerPair', {})]
+    with r.gateway() as g:
+        expect(g.get('cluster'), 200)
+        (pid, about), = ((pid, facts(pid)) for pid in r.tree(g.name) if facts(pid)['Uid'][0] != '0')
+        for part in memory(pid):
+            check(key.encode() not in part and bytes.fromhex(key) not in part, 'the key of the cluster is in its memory')
+        who = int(about['Uid'][0]), int(about['Gid'][0])
+        said = run_as(*who, ASK, r.socket(g.node), groups=[int(n) for n in about['Groups']], told=calls)
+        check([outcome(s) for s in said] == ['', ''] + ['PermissionDenied'] * 5, said)
+        r.wait('the order, as that of root', lambda: [e for e in r.events(g.node, 'request-received') if e['text'] == 'root'])
+        found = run_as(*who, FIND, r.dir, groups=[int(n) for n in about['Groups']])
+        check(f'{r.dir}/key' not in found['read'] and not found['write'], f'it can write to {found["write"]}')
+
+
+def shown(g):
+    """The certificate that a client sees."""
+    return ssl.get_server_certificate((g.address, g.port))
+
+
+def test_certificate(r):
+    """Made at first start and kept; replaced by a reload, without a word to who is connected."""
+    own = {'certificate': f'{r.dir}/own.pem', 'key': f'{r.dir}/own.key'}
+    rig.make_certificate(*own.values())
+    with r.gateway(scheme='https') as g:
+        made = shown(g)
+        context = ssl.create_default_context(cadata=made)
+        context.check_hostname = False
+        with socket.create_connection((g.address, g.port)) as s, context.wrap_socket(s) as tls:  # valid, and by itself
+            check(tls.version() in ('TLSv1.2', 'TLSv1.3'), tls.version())
+        for path in glob.glob(f'{g.keys["state_directory"]}/**', recursive=True):
+            check(os.path.isdir(path) or os.stat(path).st_mode & 0o077 == 0 or 'PRIVATE' not in open(path, encoding='ascii').read(),
+                  f'others may read {path}')
+        check(g.stop() == 0 and g.start() and shown(g) == made, 'it must be the same after a restart')
+        with g.client() as c:
+            expect(c.get('cluster'), 200)
+            g.configure(**own)
+            g.reload()
+            with open(own['certificate'], encoding='ascii') as f:
+                wanted = f.read()
+            r.wait('the new one', lambda: shown(g).split() == wanted.split())
+            expect(c.get('cluster'), 200)
+        g.configure(key=f'{r.dir}/key')  # no PEM at all
+        g.reload()
+        r.wait('the error to be told', lambda: f'{r.dir}/key' in g.log())
+        expect(g.get('cluster'), 200)
+
+
+def test_metrics(r):
+    """In the format of Prometheus, by its own tool."""
+    tool = shutil.which('promtool') or PROMTOOL
+    reply = expect(r.main['server1'].get('/metrics'), 200)
+    check(reply.headers['Content-Type'].startswith('text/plain; version=0.0.4'), reply.headers['Content-Type'])
+    text = reply.body.decode()
+    check('\nholdfast_up 1\n' in text, text)
+    lines = f'{text.count(chr(10))} lines'
+    if not os.path.exists(tool):
+        pytest.skip('promtool is missing: packaging/install-deps tools')
+    said = subprocess.run([tool, 'check', 'metrics'], input=text, capture_output=True, text=True, check=False)
+    check(said.returncode == 0 and not said.stdout + said.stderr, f'promtool: {said.stdout}{said.stderr}')
+    report(lines)
+
+
+@pytest.mark.slow
+def test_events(r):
+    """As they happen; who comes back with the last number he has misses none."""
+    main = r.main['server1']
+
+    def stream(last=None):
+        more = [f'Last-Event-ID: {last}'] if last is not None else []
+        s = main.raw(rig.head('GET', f'{V1}events', 'user', 'Accept: text/event-stream', *more) + b'\r\n')
+        response = rig.http.client.HTTPResponse(s)
+        response.begin()
+        kind = response.headers['Content-Type']
+        check(response.status == 200 and kind.partition(';')[0] == 'text/event-stream', f'{response.status} {kind}')
+        return s, response
+
+    def numbers(response):
+        for line in response:
+            key, _, value = line.decode().rstrip('\n').partition(': ')
+            if key == 'id':
+                number = int(value)
+            elif key == 'data':
+                check(json.loads(value)['number'] == number, f'{number}: {value}')
+                yield number
+
+    def cause():
+        for what in ('suspend', 'resume'):
+            expect(main.post(f'monitors/spare3/{what}', target='server1'), 200)
+        return r.events('server1')[-1]['number']
+    s, response = stream()
+    known = r.events('server1')[-1]['number']  # what comes from now on is not missed
+    with s:
+        last, seen, live = cause(), [], numbers(response)
+        while not seen or seen[-1] < last:
+            seen.append(next(live))
+    check(seen == list(range(seen[0], seen[-1] + 1)) and seen[0] <= known + 1, f'{seen}, while {known} was the last before')
+    last = cause()  # nobody listens
+    s, response = stream(seen[-1])
+    with s:
+        live, again = numbers(response), []
+        while not again or again[-1] < last:
+            again.append(next(live))
+    check(again == list(range(seen[-1] + 1, again[-1] + 1)), f'{again} after {seen[-1]}')
+    for _ in range(60):  # more than the gateway keeps for a client that does not take it
+        last = cause()
+    s, response = stream(1)
+    with s:
+        live, every = numbers(response), []
+        while not every or every[-1] < last:
+            every.append(next(live))
+    check(every == list(range(every[0], every[-1] + 1)), f'{len(every)} from {every[0]} to {every[-1]}')
+    s, response = stream(last + 10 ** 6)  # of another server, or of a journal that is lost
+    with s:
+        last = cause()
+        line = next(line for line in response if line[:1] in b'i:')
+        check(line.startswith(b'id'), f'what is new comes all the same, not {line} for silence')
+    oldest = [main.get(f'events?since={n}&limit=2').data['events'] for n in (0, 1)]
+    check(oldest[0] == oldest[1], f'{oldest}: who reads page by page begins with 0')
+    expect(main.get('explain?number=5'), 400)
+    told = main.get('events').data['events']
+    check(told[-1]['number'] >= last, f'{told[-1]}')
+    report(f'{len(seen)} live, {len(again)} after a pause, {len(every)} at once')
+
+
+@pytest.mark.slow
+def test_stopped_node(r):
+    """The gateway of a server that was stopped tells of the whole cluster, and takes orders for it."""
+    here, there = r.main['server3'], r.main['server1']
+    r.tidy()
+    expect(rig.once_free(r, lambda: there.post('servers/server3/stop')), 200)
+    r.wait('server3 to be stopped', lambda: r.state('servers/server3')['status'] == 'Offline')
+    for path in ('cluster', 'servers', 'groups', 'resources'):
+        r.wait(f'{path} to be the same', lambda path=path: here.get(path).data == there.get(path).data)
+    expect(here.get('/healthz', user=None), 500)
+    check(here.get('explain').data['title'] == there.get('explain').data['title'], 'one story')
+    expect(rig.once_free(r, lambda: here.post('groups/failover1/move', target='server2')), 200)
+    r.wait('the group to move', lambda: r.state('groups/failover1', 'server3')['current'] == 'server2')
+    expect(rig.once_free(r, lambda: here.post('servers/server3/start')), 200)
+    r.wait('server3 to be back', lambda: here.get('/healthz').status == 200)
+
+
+@pytest.mark.slow
+def test_cut_off(r):
+    """Who watches a server that reaches no other one is not kept waiting while its gateway looks for them."""
+    here = r.main['server3']
+    r.tidy()
+    r.isolate('server3')
+    try:
+        r.wait('it to be alone', lambda: not r.status('server3')['quorate'])
+        with ThreadPoolExecutor(1) as pool:
+            looks = pool.submit(here.get, 'groups')
+            for path in ('/healthz', '/metrics') * 3:
+                here.get(path)
+            check(not looks.done(), 'they wait for each other')
+            expect(looks.result(), 500)
+    finally:
+        r.isolate('server3', False)
+    r.wait('server3 to be back', lambda: here.get('/healthz').status == 200)
+
+
+@pytest.mark.slow
+def test_agent_lost(r):
+    """500 and not healthy where the agent has died; elsewhere the failover is seen and explained. It comes back by itself."""
+    here, there = r.main['server3'], r.main['server1']
+    r.tidy()
+    r.wait('it to be healthy', lambda: here.get('/healthz').status == 200)
+    r.kill_agent('server3')
+    reply = r.wait('it to be noticed', lambda: (lambda a: a if a.status != 200 else None)(here.get('cluster')))
+    check((reply.status, reply.data['result']['message']) == (500, 'An error occurred while sending the request.'), reply)
+    check(reply.data['cluster'] == {'name': '', 'status': ''}, reply)
+    expect(here.post('groups/failover3/move'), 500)
+    health = here.get('/healthz', user=None)
+    check(health.status >= 500 and r.socket('server3') not in health.body.decode(), f'{health}: strangers learn no more')
+    check('\nholdfast_up 0\n' in here.get('/metrics').body.decode(), 'its metrics must say so')
+    r.wait('the group to fail over', lambda: (lambda g: (g['status'], g['current']) == ('Online', 'server1'))(
+        r.state('groups/failover3')))
+    steps = expect(there.get('explain'), 200).data['steps']
+    check(any(s['event'].get('group') == 'failover3' for s in steps), f'{steps}')
+    r.kill_agent('server1')  # nobody can take its groups over: two of three have gone
+    r.wait('its group to be unknown', lambda: r.state('groups/failover1', 'server2')['status'] == 'Unknown')
+    r.start('server1')
+    r.start('server3')
+    r.wait('the agent to be back', lambda: (r.status('server3') or {}).get('quorate'))
+    r.wait('the gateway to say so', lambda: here.get('/healthz').status == 200 and here.get('cluster').status == 200, 15)
+    report(f'{len(steps)} steps explained')
+
+
+@pytest.mark.slow
+def test_agent_unresponsive(r):
+    """An agent that takes calls but answers none is told of to everybody who waits."""
+    path = f'{r.dir}/silent'
+    with socket.socket(socket.AF_UNIX) as agent, r.gateway(socket=path) as g, ThreadPoolExecutor(4) as pool:
+        agent.bind(path)
+        agent.listen(8)
+        os.chmod(path, 0o666)
+        since = time.monotonic()
+        waiting = pool.map(g.get, ('cluster', 'groups', 'servers/server1'))
+        for _ in range(12):  # more than its queue holds
+            with socket.socket(socket.AF_UNIX) as client:
+                client.setblocking(False)
+                client.connect_ex(path)
+        asked = time.monotonic()
+        check('\nholdfast_up 0\n' in g.get('/metrics').body.decode(), 'the metrics must say that it is silent')
+        check(g.get('/healthz').status >= 500, 'nor is it healthy')
+        took = time.monotonic() - asked
+        check(took < 4, f'both took {took:.1f} s; who collects metrics gives up before')
+        for reply in waiting:
+            check(reply.status >= 500, reply)
+        report(f'after {time.monotonic() - since:.0f} s')
+
+
+@pytest.mark.slow
+def test_settings(r):
+    """What programs are told of a file: the problems that people see, and else every setting."""
+    wrong, good = f'{r.dir}/wrong.conf', f'{r.dir}/good.conf'
+    for path, text in (wrong, 'port = 0;\nprot = "\\xff";\n'), (good, 'port = 5;\n'):
+        with open(path, 'w', encoding='ascii') as f:
+            f.write(text)
+
+    def run(*options):
+        return subprocess.run([f'{lib.BIN}/holdfast-rest', *options], capture_output=True, text=True, check=False)
+    told, shown_to_people = run('--check', '--json', '-c', wrong), run('--check', '-c', wrong)
+    data = json.loads(told.stdout)
+    lines = [f'{data["file"]}:{p["line"]}: {p["severity"]}: {p["text"]}' for p in data['problems']]
+    check(told.returncode == shown_to_people.returncode == 78 and not data['valid'], f'{told}')
+    check(len(lines) == 2 and lines == shown_to_people.stderr.splitlines(), f'{lines} {shown_to_people}')
+    told = run('--print', '--json', '-c', good)
+    data = json.loads(told.stdout)
+    check(told.returncode == 0 and data['valid'] and not data['problems'], f'{told}')
+    check('port = 5;' in data['config'] and data['config'] == run('--print', '-c', good).stdout, data['config'])
+    with open(good, 'w', encoding='ascii') as f:
+        f.write('user = "nobody"; certificate = "/etc/hostname"; key = "/etc/hostname";\n')
+    told = run('--check', '--json', '-c', good)
+    why = ''.join(f'{good}: {p["severity"]}: {p["text"]}\n' for p in json.loads(told.stdout)['problems'])
+    check(told.returncode == 65 and '/etc/hostname' in why and why == run('--check', '-c', good).stderr, f'no certificate: {told}')
+    check(run('--print', '-c', good).returncode == 0, 'the settings themselves are right')
+    check(run('--json').returncode == 64, '--json without --check is no way to start')

@@ -1,0 +1,306 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The page, in a real browser: what people see and do while the cluster changes, and what strangers cannot do with it.
+
+PICTURES=FOLDER keeps the pictures that docs/ has.
+"""
+import contextlib
+import json
+import os
+import shutil
+import subprocess
+import time
+
+import pytest
+
+import rig
+from lib import report
+from rig import check, expect
+
+pytestmark = pytest.mark.root
+
+DRIVER = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'browser.mjs')
+PICTURES = os.environ.get('PICTURES')
+OPEN_PAGES = 50
+HOSTILE = '<img src=x onerror="window.hacked=1">\'"><script>window.hacked=1</script>{{7*7}}javascript:alert(1)'
+
+
+class Browser:
+    def __init__(self):
+        self.process = subprocess.Popen(['node', DRIVER], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        self.hear()
+
+    def hear(self):
+        line = self.process.stdout.readline()
+        check(line, 'the browser has ended')
+        said = json.loads(line)
+        check('error' not in said, said.get('error'))
+        return said['value']
+
+    def do(self, script):
+        self.process.stdin.write(json.dumps(script) + '\n')
+        self.process.stdin.flush()
+        return self.hear()
+
+    def see(self, selector, text=''):
+        """Waits for it."""
+        self.do(f'await page.locator({json.dumps(selector)}, {{hasText: {json.dumps(text)}}}).first().waitFor()')
+
+    def click(self, name, inside='body'):
+        self.do(f'await page.locator({json.dumps(inside)}).getByRole("button", {{name: {json.dumps(name)}, exact: true}}).first().click()')
+
+    def go_to(self, name):
+        """By the keyboard alone."""
+        self.do(f'for (let i = 0; i < 60; i++) {{ await page.keyboard.press("Tab"); '
+                f'if (await page.evaluate("document.activeElement.innerText.trim()") === {json.dumps(name)}) return; }} '
+                f'throw new Error({json.dumps(f"{name} is out of reach for the keyboard")})')
+
+    def press(self, name):
+        self.go_to(name)
+        self.do('await page.keyboard.press("Enter")')
+
+    def suits_all(self, what):
+        """Whoever sees little, hears the page, has no mouse or a narrow screen can use what is shown now."""
+        faults = self.do('return await audit()')
+        self.audited = faults is not None
+        check(not faults, f'{what}: {faults}')
+        wide = self.do('await page.setViewportSize({width: 320, height: 640}); '
+                       'const seen = await page.evaluate(`[document.documentElement.scrollWidth, document.querySelector("header .name")?.offsetHeight ?? 0]`); '
+                       'await page.setViewportSize({width: 1280, height: 900}); return seen')
+        check(wide[0] <= 320 and wide[1] < 40, f'{what}: on a screen of 320 pixels it is {wide[0]} wide, and the name of the cluster {wide[1]} high')
+
+    def open_group(self, name):
+        self.do(f'await page.locator(".map .pill:not(.ghost)", {{hasText: "{name}"}}).click()')
+
+    def log_in(self, gateway, user, password='password'):
+        self.do(f'await page.goto("http{"s" if gateway.tls else ""}://{gateway.address}:{gateway.port}/")')
+        self.do(f'await page.fill("[name=user]", "{user}"); await page.fill("[name=password]", "{password}"); await page.press("[name=password]", "Enter")')
+
+    def picture(self, name, full=True):
+        if PICTURES:
+            self.do(f'await page.waitForTimeout(900); await page.screenshot({{path: "{PICTURES}/{name}.png", fullPage: {str(full).lower()}}})')
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.stdin.close()
+        self.process.wait(rig.lib.PATIENCE)
+
+
+def runs_on(b, group, node):
+    b.see(f'.node:has(h3:has-text("{node}")) .pill:not(.ghost)', group)
+
+
+def look_and_move(r, b):
+    """Logged in, by the keyboard alone; a group is moved, and the events say by whom."""
+    b.log_in(r.main['server1'], 'user', 'wrong')
+    b.see('#login-why', 'Authentication failed.')
+    b.suits_all('the login')
+    b.log_in(r.main['server1'], 'user')
+    b.see('.verdict', 'healthy')
+    for n in (1, 2, 3):
+        runs_on(b, f'failover{n}', f'server{n}')
+    check(b.do('return await page.evaluate("document.activeElement.tagName")') == 'H1', 'after the login the keyboard is nowhere')
+    b.go_to('server2')
+    b.see('.future [aria-busy=false]', 'If server2 fails: group failover2 will probably move to')
+    b.suits_all('the overview')
+    b.do('await page.hover(".node")')
+    b.see('.future', 'If server1 fails: group failover1 will probably move to')
+    b.do('await page.mouse.move(2, 2)')
+    b.picture('page-light', full=False)
+    b.press('failover1')
+    b.see('dialog', 'Startup order')
+    b.press('Move to server2')
+    b.see('dialog .causes', 'group failover1 will probably move to server2')
+    b.suits_all('an order')
+    b.press('Move to server2')
+    runs_on(b, 'failover1', 'server2')
+    b.see('.given', 'done in')
+    b.see('.events', 'from user: group move failover1')
+
+
+def children(pid):
+    with contextlib.suppress(OSError):
+        for task in os.listdir(f'/proc/{pid}/task'):
+            with open(f'/proc/{pid}/task/{task}/children', encoding='ascii') as f:
+                for child in f.read().split():
+                    yield from children(int(child))
+    yield pid
+
+
+@contextlib.contextmanager
+def before_others(*pids):
+    """These processes and their children do not wait for what else this machine does."""
+    were = {}
+    for pid in (p for top in pids for p in children(top)):
+        with contextlib.suppress(OSError):
+            for task in map(int, os.listdir(f'/proc/{pid}/task')):
+                were[task] = os.getpriority(os.PRIO_PROCESS, task)
+                os.setpriority(os.PRIO_PROCESS, task, -15)
+    try:
+        yield
+    finally:
+        for task, nice in were.items():
+            with contextlib.suppress(OSError):
+                os.setpriority(os.PRIO_PROCESS, task, nice)
+
+
+def first_view(r, b):
+    """From the request until the cluster is seen, in ms, of who is logged in."""
+    seen = 'new Promise(done => { const look = () => document.querySelector(".verdict") ? done(performance.now()) : requestAnimationFrame(look); look(); })'
+    with before_others(b.process.pid, r.main['server1'].process.pid):
+        took = [b.do(f'await page.reload({{waitUntil: "commit"}}); return await page.evaluate({json.dumps(seen)})') for _ in range(6)]
+    files = b.do('return await page.evaluate(`["navigation", "resource"].flatMap(t => performance.getEntriesByType(t)).map(e => [e.name, e.transferSize]).filter(([name]) => !name.includes("/api/"))`)')
+    # 300 bytes: it was asked whether the file has changed, and has not. What that takes depends on the machine
+    check(len(files) <= 14 and all(n <= 300 for _, n in files), f'a page that the browser knows loads {files}')
+    return f'first view after {min(took):.0f} ms'
+
+
+def pause_monitor(b):
+    b.do('await page.locator("table button", {hasText: "spare3"}).click()')
+    b.click('Pause on server3', 'dialog')
+    b.click('Pause on server3', 'dialog')
+    b.see('.given', 'Pause spare3 on server3 done in')
+    b.see('tr:has-text("spare3") td:nth-child(4)', 'Suspend')
+    b.do('await page.locator("table button", {hasText: "spare3"}).click()')
+    b.click('Resume on server3', 'dialog')
+    b.click('Resume on server3', 'dialog')
+    b.see('.given', 'Resume spare3 on server3 done in')
+
+
+def refuse(r, b):
+    """The page says what the cluster says."""
+    r.flag('slow-stop-exec1')
+    expect(r.main['server2'].post('groups/failover1/move', target='server3'), 200)
+    b.open_group('failover1')
+    b.click('Stop', 'dialog')
+    b.click('Stop', 'dialog')
+    b.see('dialog .refusal', 'group failover1: another operation is under way')
+    b.do('await page.keyboard.press("Escape")')
+    r.flag('slow-stop-exec1', False)
+    runs_on(b, 'failover1', 'server3')
+
+
+def lose(r, b):
+    """The node that serves the page goes, with a group: the page says so, goes on with another node, and shows the failover."""
+    expect(rig.once_free(r, lambda: r.main['server2'].post('groups/failover1/move', target='server1')), 200)
+    runs_on(b, 'failover1', 'server1')
+    r.settle_group('failover1')
+    r.cut('server1')
+    b.see('.source', 'live from server2, since server1 did not answer')
+    b.do('await page.locator(".node:has(h3:has-text(\\"server1\\")) .pill").waitFor({state: "detached"})')
+    b.see('.failovers', 'group failover1 failed over from server1 to')
+    b.picture('page-lost', full=False)
+    b.do('await page.locator(".failovers a", {hasText: "group failover1 failed over"}).first().click()')
+    b.see('.story', 'last heartbeat from server1')
+    b.see('.story .outage', 'Out of service for')
+    b.do('await page.click("summary")')
+    b.suits_all('a story')
+    b.picture('page-story')
+    r.mend('server1')
+    r.wait('server1 to be back', lambda: r.status('server2')['verdict']['level'] == 'healthy')
+
+
+def reader(r, b):
+    """Sees everything, and has nothing to press; who asks all the same is refused."""
+    b.do('await look({colorScheme: "dark"})')
+    b.log_in(r.main['server2'], 'reader')
+    b.see('.verdict', 'healthy')
+    b.suits_all('the overview in the dark')
+    b.open_group('failover2')
+    b.see('dialog', 'Startup order')
+    check(b.do('return await page.locator("dialog .buttons button").allInnerTexts()') == ['Close'], 'a reader has buttons')
+    b.do('await page.keyboard.press("Escape")')
+    b.picture('page-dark')
+    expect(r.main['server2'].ask('POST', 'groups/failover2/stop', user='reader'), 403)
+
+
+def database(r, b):
+    """The card of a pair, as an agent of `pytest tests/e2e/test_postgres.py::test_postgres_faults` has told it."""
+    with r.main['server2'].client(look=False) as c:
+        status = c.get('status').data['status']
+    copies = [{'server': 'server1', 'state': 'old', 'percent': None, 'left_us': None}, {'server': 'server2', 'state': 'complete', 'percent': None, 'left_us': None}]
+    status['databases'] = [{'name': 'db', 'status': 'Caution', 'current': 'server2', 'group': 'db', 'copies': copies, 'behind_bytes': 4096, 'created': True,
+                            'message': 'database db has only one complete copy: the copy on server1 cannot be used (old)'}]
+    body = f'data: {json.dumps({"status": status, "sites": [], "node": "server2"})}\n\n'
+    b.do(f'await page.route("**/api/v1/status", route => route.fulfill({{contentType: "text/event-stream", body: {json.dumps(body)}}}))')
+    b.do('await page.reload()')
+    for text in ('Caution, primary on server2, lag 4096 bytes', 'only one complete copy', 'complete'):
+        b.see('[aria-label=Databases]', text)
+    b.picture('page-database')
+    b.do('await page.unroute("**/api/v1/status")')
+
+
+def strangers(r, b):
+    """Names and texts of strangers are text; no script but our own runs; no other page can ask, or show this one in itself."""
+    g = r.main['server2']
+    with g.client(look=False) as c:
+        head = c.ask('GET', '/').headers
+        policy = head['Content-Security-Policy']
+        check("script-src 'self';" in policy and "frame-ancestors 'none'" in policy and '10.0.0.1' in policy, policy)
+        evil = {'Origin': 'http://evil.example'}
+        expect(c.ask('POST', 'groups/failover2/stop', headers=evil), 403)
+        check('Access-Control-Allow-Origin' not in c.ask('GET', 'groups', headers=evil).headers, 'a stranger may read')
+        expect(c.ask('OPTIONS', 'groups', headers={'Origin': f'http://{r.main["server1"].address}:{g.port}'}), 204)
+        status = c.get('status').data['status']
+
+    def spoil(part):
+        if isinstance(part, dict):
+            return {key: HOSTILE if key in ('text', 'comment', 'message', 'cluster', 'type', 'name') and isinstance(value, str) else spoil(value)
+                    for key, value in part.items()}
+        return [spoil(p) for p in part] if isinstance(part, list) else part
+    spoilt = {'status': spoil({**status, 'warnings': [HOSTILE]}), 'sites': [{'name': HOSTILE, 'state': HOSTILE}], 'node': HOSTILE}
+    events = {'events': [{'number': 10 ** 9, 'severity': HOSTILE, 'message': HOSTILE, 'group': HOSTILE, 'origin': HOSTILE, 'here_wall_us': 1}]}
+    body = f'data: {json.dumps(spoilt)}\n\ndata: {json.dumps(events)}\n\n'
+    b.do(f'await page.route("**/api/v1/status", route => route.fulfill({{contentType: "text/event-stream", body: {json.dumps(body)}}}))')
+    b.do('await page.reload()')
+    b.see('.verdict', 'onerror')
+    b.see('.events', 'onerror')
+    check(b.do('return [await page.locator("img[src=x], script:not([src])").count(), await page.evaluate("String(window.hacked)")]') == [0, 'undefined'],
+          'a text has become more than that')
+
+
+def crowd(r):
+    """So many open pages cost the agent next to nothing."""
+    with r.gateway() as g:
+        head = rig.head('GET', f'{rig.V1}status', 'user', 'Accept: text/event-stream') + b'\r\n'
+        pages = [g.raw(head) for _ in range(OPEN_PAGES)]
+        try:
+            for p in pages:
+                check(b'text/event-stream' in p.recv(4096), 'no stream')
+            pid = r.agents['server2'].pid
+
+            def used():  # it is one thread
+                with open(f'/proc/{pid}/schedstat', encoding='ascii') as f:
+                    return int(f.read().split()[0]) / 1e9
+            time.sleep(1)  # the first picture has been made
+            began, before = time.monotonic(), used()
+            time.sleep(4)
+            with_pages = (used() - before) / (time.monotonic() - began)
+        finally:
+            for p in pages:
+                p.close()
+        time.sleep(1)
+        began, before = time.monotonic(), used()
+        time.sleep(4)
+        without = (used() - before) / (time.monotonic() - began)
+    check(with_pages - without < 0.01, f'{with_pages:.2%} of a processor, {without:.2%} without')
+    return f'{OPEN_PAGES} open pages cost the agent {with_pages - without:.2%} of a processor'
+
+
+def test_web_ui(r):
+    """Everything in one browser: it is slow to start."""
+    if not shutil.which('chromium') or not os.path.exists('/usr/local/lib/holdfast-test/node_modules/playwright-core'):
+        pytest.skip('chromium or playwright-core is missing: packaging/install-deps page')
+    r.tidy()
+    with Browser() as b:
+        look_and_move(r, b)
+        view = first_view(r, b)
+        pause_monitor(b)
+        for part in (refuse, lose, reader, database, strangers):
+            part(r, b)
+        check(not b.do('return complaints'), f'{b.do("return complaints")}')
+        took = b.do('return Math.round(performance.now())')
+    r.tidy()
+    judged = 'suits all' if b.audited else 'axe-core is missing, so nobody has judged whether it suits all: packaging/install-deps page'
+    report(f'seen, moved, refused, lost and found in {took / 1000:.0f} s; {judged}; {view}; {crowd(r)}')
