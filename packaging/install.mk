@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # The programs that are installed: all but the simulator. tests/build uses every processor.
 shipped: $(filter-out %/holdfast-sim,$(PROGRAMS))
-build-shipped:
+build-shipped: libraries
 	+$(Q)tests/build shipped
 install: all ## install below DESTDIR and PREFIX
 	$(Q)DESTDIR=$(DESTDIR) PREFIX=$(PREFIX) BUILD=$(B) packaging/install-files

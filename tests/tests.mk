@@ -84,6 +84,7 @@ bench-fence-race: $(PROGRAMS) $(B)/test/fence_pdu ## two nodes, their interconne
 
 check-rest: $(PROGRAMS) ## the REST gateway on three servers: the guide's examples, wrong and hostile clients (root)
 	$(needs) check
+	$(needs) tools page || [ $$? = 75 ]
 	$(call pytest,-n $(JOBS) tests/rest)
 soak-rest: $(PROGRAMS) ## endurance of the REST gateway: make soak-rest [REQUESTS=100000]
 	$(needs) check
@@ -216,13 +217,15 @@ define check_suite
 	$(call pytest,-n $(JOBS) --junitxml=$(B)/junit-$@.xml -m "not (vm or stress$(if $(1), or $(1)))")
 endef
 check: ##! every kind of test, in about 6 minutes; one part: make check-unit, ...
+	$(Q)rm -f $(B)/seen-states
 	$(call check_suite,slow)
 check-all: ##! all tests that need no virtual machine, in about 16 minutes
 	$(needs) lint || [ $$? = 77 ] # the tests of the lint tools are skipped without them
+	$(Q)rm -f $(B)/seen-states
 	$(call check_suite)
-check-slow: ## the tests that check-all adds to check
+check-slow: ## the tests that check-all adds to check; run it after check
 	$(needs) lint || [ $$? = 77 ]
-	$(call check_suite,whole_run or not slow)
+	$(call check_suite,not slow)
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
 .PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch

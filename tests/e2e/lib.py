@@ -61,6 +61,7 @@ esac
 STATES = {'Unknown', 'Normal', 'Caution', 'Error', 'Unused', 'Suspend', 'Online', 'Offline', 'Online Pending',
           'Offline Pending', 'Online Failure', 'Offline Failure'}  # all that a client knows
 seen_states = set()
+SEEN_STATES_FILE = os.path.join(BUILD, 'seen-states')  # for test_whole_run.py
 cluster_numbers = itertools.count(1)
 open_clusters = []  # the test fixtures close these if a test fails before it has taken ownership
 
@@ -676,7 +677,7 @@ groups = {self.groups or self.default_groups()};
             if value:
                 return value
             # Long waits poll less often, to leave the processors to other tests.
-            time.sleep(min(0.1, max(0.02, (time.monotonic() - start) / 50)))
+            time.sleep(min(0.1, max(0.02, (time.monotonic() - start) / 10)))
         raise Failure(f'waited {limit} s for: {what}')
 
     def wait_agreed(self):

@@ -152,6 +152,15 @@ def ask_for_drbd(c, node, peer):
                           f'{TOP}/resource/holdfast-fence-peer', '--socket', c.socket(node)], f'{node}.drbd')
 
 
+def test_fence_test(use_cluster):
+    """`holdfast fence test` queries the devices, and switches nothing."""
+    c = use_cluster(Powered().up())
+    ready(c)
+    result = c.run_in('n1', f'{BIN}/holdfast', '--socket', c.socket('n1'), 'fence', 'test')
+    check('bmc-n2' in result.stdout, result.stdout)
+    check(not any(c.bmc[n].orders() for n in c.names), 'a device has received a power command')
+
+
 def test_owner_dies(use_cluster):
     """Two nodes; the owner halts with its power on: fenced, taken over, switched on again, joins."""
     c = use_cluster(Powered().up())

@@ -266,7 +266,6 @@ def test_postgres_created(use_cluster):
     report(f'switches cost a client {", ".join(f"{ms:.0f}" for ms in took)} ms; {len(c.ledger.acknowledged)} rows, none lost')
 
 
-@pytest.mark.slow
 def test_postgres_old_data(use_cluster):
     """The primary loses its power and comes back as a standby. Then only the old copy is there: it waits, says for whom, and obeys a person."""
     c = use_cluster(pair())

@@ -238,7 +238,6 @@ def test_site_switch(use_cluster):
     report(f'in {times[0]:.1f} and {times[1]:.1f} s; {TOGGLES} toggles at both, {won} won by the second site')
 
 
-@pytest.mark.slow
 def test_site_lost(use_cluster):
     """The active site is cut off, and replaced by itself."""
     w = use_cluster(World('failover = "auto"; failover_after = "12s"; failover_hold = "0s";'))

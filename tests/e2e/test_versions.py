@@ -36,7 +36,7 @@ def build_former():
         os.makedirs(top, exist_ok=True)
         lib.sh('sh', '-c', f'git -C {lib.TOP} archive {COMMIT} | tar -x -C {top}')
         environment = {k: v for k, v in os.environ.items() if k not in ('BUILD', 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL')}
-        lib.sh('nice', 'make', '-s', 'OPT=-Og', 'build/bin/holdfastd', 'build/bin/holdfast-channel', cwd=top, env=environment)
+        lib.sh('nice', 'make', '-s', 'OPT=-O0', 'build/bin/holdfastd', 'build/bin/holdfast-channel', cwd=top, env=environment)
         with open(f'{top}/done', 'w', encoding='ascii'):
             pass
     return programs

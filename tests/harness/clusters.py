@@ -48,7 +48,7 @@ def isolate_cluster_test(request):
     os.environ.update(variables)
     if 'shared_clusters' not in request.fixturenames or request.node.stash.get(FAILED, True):
         lib.close_clusters()
-    with open(session_path('states'), 'a', encoding='ascii') as file:
+    with open(lib.SEEN_STATES_FILE, 'a', encoding='ascii') as file:
         file.write(''.join(f'{state}\n' for state in lib.seen_states))
     secret = execs.find_secret(offset)
     assert not secret, f'a program received {secret} as an argument, which every user can read'
@@ -96,6 +96,7 @@ def pytest_runtest_protocol(item, nextitem):
         return None
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     for tries_left in reversed(range(stalls.TRIES)):
+        item._report_sections.clear()  # an earlier attempt's output must not excuse this one
         since = time.monotonic_ns() // 1000
         reports = runtestprotocol(item, log=False, nextitem=nextitem)
         failures = ''.join(report.longreprtext for report in reports if report.failed)

@@ -290,8 +290,9 @@ def crowd(r):
 
 def test_web_ui(r):
     """Everything in one browser: it is slow to start."""
-    if not shutil.which('chromium') or not os.path.exists('/usr/local/lib/holdfast-test/node_modules/playwright-core'):
-        pytest.skip('chromium or playwright-core is missing: packaging/install-deps page')
+    modules = [f'/usr/local/lib/holdfast-test/node_modules/{name}-core' for name in ('playwright', 'axe')]
+    if not shutil.which('chromium') or not all(map(os.path.exists, modules)):
+        pytest.skip('chromium, playwright-core or axe-core is missing: packaging/install-deps page')
     r.tidy()
     with Browser() as b:
         look_and_move(r, b)
@@ -302,5 +303,5 @@ def test_web_ui(r):
         check(not b.do('return complaints'), f'{b.do("return complaints")}')
         took = b.do('return Math.round(performance.now())')
     r.tidy()
-    judged = 'suits all' if b.audited else 'axe-core is missing, so nobody has judged whether it suits all: packaging/install-deps page'
-    report(f'seen, moved, refused, lost and found in {took / 1000:.0f} s; {judged}; {view}; {crowd(r)}')
+    check(b.audited, 'the accessibility audit did not run')
+    report(f'seen, moved, refused, lost and found in {took / 1000:.0f} s; {view}; {crowd(r)}')
