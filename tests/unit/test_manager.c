@@ -378,9 +378,20 @@ static void write_turn(unsigned int turn)
 	warnings.n = 0;
 }
 
+/* The shared core holds only a byte pattern. A real query would use its bytes as array indices. */
 void core_disk_info(const struct core *, ha_time, struct core_disk_info *ret)
 {
-	*ret = (struct core_disk_info){}; /* board_write() asks, and this core is none */
+	*ret = (struct core_disk_info){};
+}
+
+void core_peer_info(const struct core *, uint8_t, ha_time, struct core_peer_info *ret)
+{
+	*ret = (struct core_peer_info){};
+}
+
+void core_self_info(const struct core *, ha_time, struct core_self_info *ret)
+{
+	*ret = (struct core_self_info){};
 }
 
 TEST(never_torn, begin, end)

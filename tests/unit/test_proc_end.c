@@ -130,6 +130,7 @@ TEST(helper_dies, setup, teardown)
 	wait_file(f, "pid");
 	program = atoi(content(f, "pid"));
 	assert_int_equal(kill(helper, SIGKILL), 0);
+	wait_dead(helper); /* its socket closes earlier, and find_helper() would still see it */
 	wait_answers(f, 2);
 	assert_false(proc_is_good(&f->end) || f->end.cut);
 	assert_string_equal(f->end.text, "the process that starts programs has ended");
