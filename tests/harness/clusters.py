@@ -59,13 +59,14 @@ def start_monitors(test_ids):
     if os.path.exists(session_path('stalls')):
         return
     with open(session_path('stalls'), 'wb') as log:
-        # Without real-time priority the detector could not tell a pause from load.
-        if environment.has_full_root() and any(test.startswith(DIRECTORIES) for test in test_ids):
-            detector = monitors.enter_context(
-                subprocess.Popen([lib.build_helper('probe'), 'still'], stdout=log))
-            monitors.callback(detector.terminate)
-            monitors.enter_context(execs.recorded(lib.build_helper('execs', '-lbpf'),
-                                                  f'{lib.TOP}/tests/e2e/execs.bpf.c'))
+        if not environment.has_namespaces() or not any(t.startswith(DIRECTORIES) for t in test_ids):
+            return
+        detector = monitors.enter_context(
+            subprocess.Popen([lib.build_helper('probe'), 'still'], stdout=log))
+    monitors.callback(detector.terminate)
+    if environment.has_full_root():
+        monitors.enter_context(execs.recorded(lib.build_helper('execs', '-lbpf'),
+                                              f'{lib.TOP}/tests/e2e/execs.bpf.c'))
 
 
 @pytest.hookimpl(optionalhook=True)
