@@ -216,10 +216,10 @@ define check_suite
 	+$(Q)tests/build build-tests
 	$(call pytest,-n $(JOBS) --junitxml=$(B)/junit-$@.xml -m "not (vm or stress$(if $(1), or $(1)))")
 endef
-check: ##! every kind of test, in about 6 minutes; one part: make check-unit, ...
+check: ##! every kind of test, in about 5 minutes; one part: make check-unit, ...
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite,slow)
-check-all: ##! all tests that need no virtual machine, in about 16 minutes
+check-all: ##! all tests that need no virtual machine, in about 19 minutes
 	$(needs) lint || [ $$? = 77 ] # the tests of the lint tools are skipped without them
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite)
