@@ -211,6 +211,13 @@ class World:
         check(not self.both, f'both sites served, seen {self.both} times')
 
 
+def try_promote(site, node):
+    """Returns False if the node is not yet in contact with the site that has just become active."""
+    result = site.cli(node, 'site', 'promote', '--wait', check=False)
+    check(result.returncode == 0 or 'It is unreachable from here' in result.stderr, result.stderr)
+    return result.returncode == 0
+
+
 def test_site_switch(use_cluster):
     """In good order from both sides, then both toggle at the same moment: one wins."""
     w = use_cluster(World())
@@ -220,7 +227,7 @@ def test_site_switch(use_cluster):
     times = []
     for site, node in ((w.there, 'm2'), (w.here, 'n1')):
         begin = time.monotonic()
-        site.cli(node, 'site', 'promote', '--wait')
+        site.wait(f'{node} to reach the active site', lambda: try_promote(site, node))
         times.append(time.monotonic() - begin)
         w.wait_active(site, 'promote')
     won = 0
