@@ -404,7 +404,10 @@ def test_takeover_runs_minimal_commands(lab):
     b.cut_off()
     b.start('alone=true')
     b.wait(promoted=1)
-    commands = [command for command in b.node.log[before:] if command[0] != 'helper']
+    # The watch process polls the pool and the snapshots periodically, independently of the start.
+    periodic = {'lvmconfig', 'lv_size,data_percent', 'origin=hf-7'}
+    commands = [command for command in b.node.log[before:]
+                if command[0] != 'helper' and not periodic & set(command)]
     assert [c[1] for c in commands] == ['disconnect', 'primary', 'create'], \
         f'it took {commands}'
     assert '--noudevsync' in commands[-1], 'it waits for udev'
