@@ -35,7 +35,7 @@ PKG_CFLAGS = $(call pkg,--cflags $(PKGS)) $(patsubst -I%,-isystem %,$(call pkg,-
 PKG_LIBS   = $(call pkg,--libs $(PKGS))
 FENCE_IPMI_LIBS   = $(call pkg,--libs libfreeipmi) # of the fence agents alone
 FENCE_MODBUS_LIBS = $(call pkg,--libs libmodbus)
-CURL_LIBS  = $(call pkg,--libs libcurl) # of holdfast-etcd alone
+CURL_LIBS  = $(call pkg,--libs libcurl) # of holdfast-etcd and fence_holdfast_redfish
 DISK_LIBS  = $(call pkg,--libs mount blkid) -lsgutils2 # of holdfast-disk
 TLS_LIBS   = $(call pkg,--libs gnutls) # of what speaks TLS: channel and gateway
 REST_LIBS  = $(call pkg,--libs libmicrohttpd) $(TLS_LIBS) -lpam # of the gateway alone
@@ -203,6 +203,8 @@ $(B)/bin/fence_holdfast_ipmi: $(B)/obj/fence/agents/main_ipmi.o $(call lib,fence
 	$(call own_link,$(FENCE_IPMI_LIBS))
 $(B)/bin/fence_holdfast_modbus: $(B)/obj/fence/agents/main_modbus.o $(call lib,fence/agents proc util)
 	$(call own_link,$(FENCE_MODBUS_LIBS))
+$(B)/bin/fence_holdfast_redfish: $(B)/obj/fence/agents/main_redfish.o $(call lib,fence/agents proc util)
+	$(call own_link,$(CURL_LIBS) $(TLS_LIBS) $(call pkg,--libs jansson))
 $(B)/bin/fence_holdfast_scsi: $(B)/obj/fence/agents/main_scsi.o $(call lib,fence/agents disk proc util)
 	$(call own_link,-lsgutils2)
 $(B)/bin/fence_holdfast_script: $(B)/obj/fence/agents/main_script.o $(call lib,fence/agents proc util)

@@ -179,7 +179,11 @@ static void explain(const struct off *off, struct fence_error *error)
 static uint64_t pause_of(const struct off *off, const struct fence_error *error)
 {
 	const struct fence_timing *t = &off->act->timing;
+	const struct fence_driver *driver = off->act->driver;
 
+	if (off->seen > 0 && !t->always_confirm_wait && driver->saw_transition &&
+	    driver->saw_transition(off->act->device))
+		return 0;
 	if (off->seen > 0)
 		return t->confirm_us;
 	return error->text[0] && t->fail_us > t->poll_us ? t->fail_us : t->poll_us;

@@ -14,6 +14,7 @@ struct fence_timing {
 	uint64_t confirm_us;	   /* between the two readings that confirm it */
 	uint64_t again_us;	   /* an order without effect is repeated after this */
 	unsigned int retry_on;	   /* further attempts to power on */
+	bool always_confirm_wait;  /* even if the driver's saw_transition() is true */
 };
 
 struct fence_act {

@@ -339,6 +339,7 @@ static void set_timing(struct program *p)
 			   .power_wait_us = fence_seconds_us(a, "power_wait"),
 			   .poll_us = fence_seconds_us(a, "stonith_status_sleep"),
 			   .confirm_us = fence_seconds_us(a, "confirm_wait"),
+			   .always_confirm_wait = fence_is_given(a, "confirm_wait"),
 			   .fail_us = FAIL_US,
 			   .again_us = AGAIN_US,
 			   .retry_on = (unsigned int)fence_integer(a, "retry_on")},
@@ -440,12 +441,28 @@ static int run_monitor(struct program *p, enum fence_order, struct fence_error *
 	return fence_act_read(&p->act, &power, error);
 }
 
-static int run_list(struct program *p, enum fence_order, struct fence_error *)
+static int run_query(struct program *p, fence_query_fn *query, struct fence_error *error)
+{
+	return query(p->device, ha_time_add(clock_boot(), p->act.timing.power_timeout_us), stdout,
+		     error);
+}
+
+static int run_list(struct program *p, enum fence_order, struct fence_error *error)
 {
 	if (p->driver->list)
-		return p->driver->list(p->device, stdout);
+		return run_query(p, p->driver->list, error);
 	(void)puts("N/A");
 	return FENCE_EXIT_OK;
+}
+
+static int run_identify(struct program *p, enum fence_order, struct fence_error *error)
+{
+	return run_query(p, p->driver->identify, error);
+}
+
+static int run_certificate(struct program *p, enum fence_order, struct fence_error *error)
+{
+	return run_query(p, p->driver->certificate, error);
 }
 
 /* What there is to check was checked before. */
@@ -468,6 +485,8 @@ static const struct {
 	[FENCE_ACTION_STATUS] = {.run = run_status},
 	[FENCE_ACTION_MONITOR] = {.run = run_monitor},
 	[FENCE_ACTION_LIST] = {.run = run_list},
+	[FENCE_ACTION_IDENTIFY] = {.run = run_identify},
+	[FENCE_ACTION_CERTIFICATE] = {.run = run_certificate},
 	[FENCE_ACTION_OFF] = {run_off, FENCE_ORDER_OFF, 1, true, false},
 	[FENCE_ACTION_ON] = {run_on, FENCE_ORDER_ON, 1, false, true},
 	[FENCE_ACTION_REBOOT] = {run_reboot, FENCE_ORDER_OFF, 2, true, true},
@@ -535,6 +554,8 @@ int fence_main(const struct fence_driver *driver, int argc, char **argv)
 	}
 	if (fflush(stdout) != 0 && r == FENCE_EXIT_OK && !actions[p.args.action].off)
 		r = FENCE_EXIT_FAILED; /* what was asked for was not told */
+	if (driver->close)
+		driver->close(p.state.data);
 	secret_arena_close(&p.arena);
 	secret_arena_close(&p.state);
 	return r;

@@ -49,6 +49,8 @@ enum fence_action {
 	FENCE_ACTION_CYCLE,
 	FENCE_ACTION_DIAG,
 	FENCE_ACTION_SOFT,
+	FENCE_ACTION_IDENTIFY,
+	FENCE_ACTION_CERTIFICATE,
 	FENCE_ACTION_COUNT
 };
 #define FENCE_ACTION_BIT(a) (1U << (a))
@@ -100,17 +102,22 @@ struct fence_args;
 
 /* Values: those given, else the fallback. The name must be in the driver's table. */
 const char *fence_string(const struct fence_args *args, const char *name); /* NULL: not given */
+bool fence_is_given(const struct fence_args *args, const char *name);	   /* not its fallback */
 bool fence_flag(const struct fence_args *args, const char *name);
 uint64_t fence_integer(const struct fence_args *args, const char *name);
 unsigned int fence_choice(const struct fence_args *args, const char *name); /* of its options */
 uint64_t fence_seconds_us(const struct fence_args *args, const char *name);
 enum fence_action fence_args_action(const struct fence_args *args);
 
+/* An action that prints lines to `out`. It gives up at `until`. */
+typedef int fence_query_fn(void *device, ha_time until, FILE *out, struct fence_error *error);
+
 struct fence_driver {
 	const char *name;
 	const char *short_text;
 	const char *long_text;
-	const struct fence_param *params; /* besides those of every driver */
+	/* In addition to the common parameters. One with the same name replaces a common one. */
+	const struct fence_param *params;
 	size_t n_params;
 	unsigned int actions; /* FENCE_ACTION_BIT() of those besides FENCE_ACTIONS_ALWAYS */
 	size_t device_size;   /* of the driver's state: zeroed before `check`, wiped at the end */
@@ -129,16 +136,30 @@ struct fence_driver {
 	 * back. */
 	bool isolates;
 	/* May be NULL. `list` prints NAME,ALIAS lines to `out`. */
-	int (*list)(void *device, FILE *out);
+	fence_query_fn *list;
+	/*
+	 * Required with FENCE_ACTION_IDENTIFY. Prints the lines uuid=TEXT, serial=TEXT and name=TEXT
+	 * as the device reports them, and omits those that it does not have.
+	 */
+	fence_query_fn *identify;
+	/* Required with FENCE_ACTION_CERTIFICATE. */
+	fence_query_fn *certificate;
 	/* May be NULL: `monitor` reads the power state then. */
 	int (*monitor)(void *device, ha_time until, struct fence_error *error);
 	/* May be NULL. In place of orders and readings, for devices whose word is all there is. */
 	enum fence_proof (*off)(void *device, ha_time until, struct fence_error *error);
+	/*
+	 * May be NULL. True if the device reported "powering off" before its present "off". Such a
+	 * device does not announce off early, so the second reading needs no pause by default.
+	 */
+	bool (*saw_transition)(const void *device);
+	/* May be NULL. Releases what the device holds; called last, also if `check` failed. */
+	void (*close)(void *device);
 };
 
 /* Each in a file of its name. */
-extern const struct fence_driver fence_ipmi_driver, fence_modbus_driver, fence_scsi_driver,
-	fence_script_driver;
+extern const struct fence_driver fence_ipmi_driver, fence_modbus_driver, fence_redfish_driver,
+	fence_scsi_driver, fence_script_driver;
 
 /* The whole program. Returns its exit code. */
 int fence_main(const struct fence_driver *driver, int argc, char **argv);

@@ -52,6 +52,8 @@ static const char *const action_names[FENCE_ACTION_COUNT] = {
 	[FENCE_ACTION_CYCLE] = "cycle",
 	[FENCE_ACTION_DIAG] = "diag",
 	[FENCE_ACTION_SOFT] = "soft",
+	[FENCE_ACTION_IDENTIFY] = "identify",
+	[FENCE_ACTION_CERTIFICATE] = "certificate",
 };
 
 const char *fence_action_name(enum fence_action action)
@@ -75,19 +77,6 @@ int fence_fail(struct fence_error *error, bool final, const char *format, ...)
 	return -EIO;
 }
 
-int fence_args_init(struct fence_args *args, const struct fence_driver *driver,
-		    struct fence_error *error)
-{
-	*args = (struct fence_args){.driver = driver};
-	if (FENCE_LENGTH(common) + driver->n_params > FENCE_PARAMS_MAX)
-		return fence_fail(error, true, "too many parameters in the driver's table");
-	for (size_t i = 0; i < FENCE_LENGTH(common); i++)
-		args->params[args->n++] = &common[i];
-	for (size_t i = 0; i < driver->n_params; i++)
-		args->params[args->n++] = &driver->params[i];
-	return 0;
-}
-
 /* Index of a parameter by its name or old name, or args->n. */
 static size_t find(const struct fence_args *args, const char *name)
 {
@@ -100,6 +89,24 @@ static size_t find(const struct fence_args *args, const char *name)
 			break;
 	}
 	return i;
+}
+
+int fence_args_init(struct fence_args *args, const struct fence_driver *driver,
+		    struct fence_error *error)
+{
+	*args = (struct fence_args){.driver = driver};
+	if (FENCE_LENGTH(common) + driver->n_params > FENCE_PARAMS_MAX)
+		return fence_fail(error, true, "too many parameters in the driver's table");
+	for (size_t i = 0; i < FENCE_LENGTH(common); i++)
+		args->params[args->n++] = &common[i];
+	for (size_t i = 0; i < driver->n_params; i++) {
+		size_t at = find(args, driver->params[i].name);
+
+		args->params[at] = &driver->params[i];
+		if (at == args->n)
+			args->n++;
+	}
+	return 0;
 }
 
 const struct fence_param *fence_args_find(const struct fence_args *args, const char *name)
@@ -126,6 +133,14 @@ const char *fence_string(const struct fence_args *args, const char *name)
 
 	assert(i < args->n);
 	return args->values[i] ? args->values[i] : args->params[i]->fallback;
+}
+
+bool fence_is_given(const struct fence_args *args, const char *name)
+{
+	size_t i = find(args, name);
+
+	assert(i < args->n);
+	return args->values[i] != NULL;
 }
 
 /* As fence agents write them. -EINVAL: neither. */

@@ -3,6 +3,7 @@
 #include "fence/agents/ipmi.h"
 
 #include "fence/agents/run.h"
+#include "util/hex.h"
 
 #include <freeipmi/freeipmi.h>
 
@@ -233,6 +234,43 @@ static int ipmi_order(void *device, enum fence_order order, ha_time until,
 	return r;
 }
 
+/* The command is optional. A busy BMC, or one that does not respond, is an error nevertheless. */
+static bool has_no_guid(fiid_obj_t answer)
+{
+	uint64_t code = 0;
+
+	return fiid_obj_get(answer, "comp_code", &code) == 1 &&
+	       (code == IPMI_COMP_CODE_INVALID_COMMAND ||
+		code == IPMI_COMP_CODE_REQUESTED_SENSOR_DATA_OR_RECORD_NOT_PRESENT ||
+		code == IPMI_COMP_CODE_REQUEST_PARAMETER_NOT_SUPPORTED);
+}
+
+/* Prints the GUID in wire order, because vendors disagree about the order of its bytes. */
+static int ipmi_identify(void *device, ha_time until, FILE *out, struct fence_error *error)
+{
+	struct ipmi *ipmi = device;
+	_cleanup_(drop) ipmi_ctx_t ctx = NULL;
+	uint8_t guid[IPMI_SYSTEM_GUID_LENGTH];
+	char text[2 * sizeof guid + 1];
+	fiid_obj_t answer;
+	int r = session_open(ipmi, until, &ctx, error);
+
+	if (r < 0)
+		return r;
+	answer = fiid_obj_create(tmpl_cmd_get_system_guid_rs);
+	if (!answer)
+		return fence_fail(error, true, "out of memory");
+	if (ipmi_cmd_get_system_guid(ctx, answer) < 0) {
+		if (!has_no_guid(answer))
+			r = fail_command(ipmi, ctx, answer, "report its system GUID", error);
+	} else if (fiid_obj_get_data(answer, "guid", guid, sizeof guid) == (int)sizeof guid) {
+		hex_write(guid, sizeof guid, text);
+		(void)fprintf(out, "uuid=%s\n", text);
+	}
+	fiid_obj_destroy(answer);
+	return r;
+}
+
 const struct fence_driver fence_ipmi_driver = {
 	.name = "fence_holdfast_ipmi",
 	.short_text = "Fence agent for IPMI, by libfreeipmi",
@@ -247,9 +285,10 @@ const struct fence_driver fence_ipmi_driver = {
 		   FENCE_ACTION_BIT(FENCE_ACTION_OFF) | FENCE_ACTION_BIT(FENCE_ACTION_ON) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_REBOOT) | FENCE_ACTION_BIT(FENCE_ACTION_RESET) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_CYCLE) | FENCE_ACTION_BIT(FENCE_ACTION_DIAG) |
-		   FENCE_ACTION_BIT(FENCE_ACTION_SOFT),
+		   FENCE_ACTION_BIT(FENCE_ACTION_SOFT) | FENCE_ACTION_BIT(FENCE_ACTION_IDENTIFY),
 	.device_size = sizeof(struct ipmi),
 	.check = ipmi_check,
 	.read = ipmi_read,
 	.order = ipmi_order,
+	.identify = ipmi_identify,
 };

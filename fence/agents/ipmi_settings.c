@@ -206,7 +206,8 @@ static int cross_check(const struct fence_args *args, const struct fence_ipmi_se
 {
 	enum fence_action action = fence_args_action(args);
 	bool reads = action == FENCE_ACTION_STATUS || action == FENCE_ACTION_MONITOR ||
-		     action == FENCE_ACTION_LIST || action == FENCE_ACTION_VALIDATE;
+		     action == FENCE_ACTION_LIST || action == FENCE_ACTION_VALIDATE ||
+		     action == FENCE_ACTION_IDENTIFY;
 	size_t max = s->way == FENCE_IPMI_LAN_1_5 ? 16 : 20;
 
 	if (!reads && s->privilege < IPMI_PRIVILEGE_LEVEL_OPERATOR)

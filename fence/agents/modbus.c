@@ -182,7 +182,7 @@ static int modbus_order(void *device, enum fence_order order, ha_time until,
 	return first;
 }
 
-static int modbus_list(void *device, FILE *out)
+static int modbus_list(void *device, ha_time, FILE *out, struct fence_error *)
 {
 	const struct modbus *m = device;
 	const char *names = m->set.names;

@@ -12,11 +12,13 @@ import shutil
 import sys
 import threading
 import time
+import uuid
 
 from lib import BUILD, TOP, Cluster, Failure, sh
 
 sys.path.insert(0, os.path.join(TOP, 'tests/fence'))
 import peers  # noqa: E402
+import redfish_emulator  # noqa: E402
 
 MACHINE = """#!/bin/sh
 # machine 0|1|crash: takes the power of NODE away, or gives it back; crash: it halts, with the power on
@@ -60,9 +62,11 @@ class Bmc:
         self.cluster, self.node = cluster, node
         self.dir = f'{cluster.dir}/{node}.bmc'
         self.address, self.process = f'10.80.0.{100 + int(node[1:])}', None
-        os.mkdir(self.dir)
+        # SMBIOS, and with it most BMCs, store the first three fields of a UUID in little-endian order.
+        self.uuid = uuid.uuid5(uuid.NAMESPACE_DNS, node)
+        os.makedirs(self.dir, exist_ok=True)
         peers.write(self.dir + '/lan.conf', peers.LAN.format(address=self.address, port=623, more='', here=peers.HERE,
-                                                             dir=self.dir))
+                                                             dir=self.dir, guid=self.uuid.bytes_le.hex()))
         peers.write(self.dir + '/bmc.emu', peers.EMU)
         peers.write(self.dir + '/power', '1\n')
         self.behave('honest')
@@ -70,6 +74,13 @@ class Bmc:
     def start(self):
         self.process = self.cluster.spawn('bmc', ['ipmi_sim', '-n', '-c', self.dir + '/lan.conf', '-f', self.dir + '/bmc.emu',
                                                   '-s', self.dir], f'{self.node}.bmc.log')
+
+    def start_redfish(self):
+        """Starts the Redfish service of this BMC. It controls the same machine as ipmi_sim."""
+        self.cluster.spawn('bmc', [sys.executable, redfish_emulator.__file__, self.address, self.dir,
+                                   str(self.uuid), self.node], f'{self.node}.redfish.log')
+        self.cluster.wait(f'the Redfish service of {self.node}',
+                          lambda: os.path.exists(self.dir + '/listening'))
 
     def behave(self, how):
         peers.write(self.dir + '/behaviour.new', how + '\n')
@@ -102,6 +113,7 @@ class Powered(Cluster):
         self.others.append('bmc')
         self.boot_delay = boot_delay
         self.bmc, self.pdu = {}, None
+        self.with_redfish = set()  # nodes whose BMC also serves Redfish
         self.trouble = []     # what went wrong in the thread
         self.ended = threading.Event()
         self.powerhouse = threading.Thread(target=self.boot_who_is_switched_on, daemon=True)
@@ -115,6 +127,14 @@ class Powered(Cluster):
     def ipmi(self, node, timeout='10s', agent=f'{BUILD}/bin/fence_holdfast_ipmi', more='workaround_flags = "opensesspriv";'):
         return (f'agent = "{agent}"; timeout = "{timeout}"; parameters = {{ ip = "10.80.0.{100 + int(node[1:])}"; '
                 f'username = "admin"; cipher = "3"; {more} }}; secrets = {{ password = "{self.dir}/bmc.secret"; }};')
+
+    def redfish(self, node):
+        """A device for the Redfish service of the BMC of `node`, which up() then starts."""
+        self.with_redfish.add(node)
+        pin = redfish_emulator.Certificate(f'{self.dir}/{node}.bmc').pin
+        return (f'agent = "{BUILD}/bin/fence_holdfast_redfish"; parameters = {{ '
+                f'ip = "10.80.0.{100 + int(node[1:])}"; username = "admin"; ssl_pin = "{pin}"; }}; '
+                f'secrets = {{ password = "{self.dir}/bmc.secret"; }};')
 
     def strip(self, timeout='10s'):
         return (f'agent = "{BUILD}/bin/fence_holdfast_modbus"; timeout = "{timeout}"; '
@@ -144,6 +164,8 @@ class Powered(Cluster):
         self.start_strip()
         for b in self.bmc.values():
             b.start()
+        for n in self.with_redfish:
+            self.bmc[n].start_redfish()
         self.powerhouse.start()
 
     def plug_in(self, name, address):

@@ -13,6 +13,7 @@ import threading
 import time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+GUID = 'a123456789abcdefa123456789000001'  # in wire order
 LAN = '''name "bmc"
 set_working_mc 0x20
 startlan 1
@@ -22,7 +23,7 @@ startlan 1
   allowed_auths_user none md2 md5 straight
   allowed_auths_operator none md2 md5 straight
   allowed_auths_admin none md2 md5 straight
-  guid a123456789abcdefa123456789000001
+  guid {guid}
 {more}endlan
 chassis_control "{here}/bmc-power {dir}"
 user 1 true "" "" user 10 none md2 md5 straight
@@ -60,12 +61,12 @@ def wait_for(what, seconds=20):
 class Bmc:
     """ipmi_sim; its machine is tests/fence/bmc-power."""
 
-    def __init__(self, address='127.0.0.1', more=''):
+    def __init__(self, address='127.0.0.1', more='', guid=GUID):
         self.dir = tempfile.mkdtemp(prefix='holdfast-bmc-')
         family = socket.AF_INET6 if ':' in address else socket.AF_INET
         self.address, self.port = address, free_port(family=family)
         write(self.dir + '/lan.conf', LAN.format(address=address, port=self.port, more=more,
-                                                 here=HERE, dir=self.dir))
+                                                 guid=guid, here=HERE, dir=self.dir))
         write(self.dir + '/bmc.emu', EMU)
         self.reset()
         self.log = open(self.dir + '/log', 'w', encoding='utf-8')

@@ -123,6 +123,16 @@ def test_ipmi_actions(bmc):
     expect(agent('ipmi', action='validate-all', **lan(bmc)), 0)
 
 
+def test_ipmi_identify(start_peer):
+    guid = '00112233445566778899aabbccddeeff'
+    bmc = start_peer(peers.Bmc, guid=guid)
+    assert expect(agent('ipmi', action='identify', **lan(bmc)), 0).out == f'uuid={guid}'
+    reader = lan(bmc, username='watcher', password='looking', privlvl='user')
+    assert expect(agent('ipmi', action='identify', **reader), 0).out == f'uuid={guid}'
+    assert not expect(agent('ipmi', action='identify', **lan(bmc, password='wrong')), 1).out
+    expect(agent('ipmi', action='metadata'), 0, '<action name="identify"')
+
+
 def cycled(bmc, **params):
     bmc.reset()
     r = agent('ipmi', **params)
@@ -172,6 +182,7 @@ def test_ipmi_cipher_17(start_peer):
         expect(agent('ipmi', action='off', **params), 0, 'Powered OFF', within=PROMPT)
         assert bmc.orders == [0] and bmc.sealed >= 8, f'{bmc.orders}, {bmc.sealed}'
     expect(agent('ipmi', action='status', **lan(bmc, cipher=3, **PATIENT)), 1, 'cipher suite 3', within=PROMPT)
+    assert not expect(agent('ipmi', action='identify', **params), 0).out  # it has no such command
     bmc.power = 1
     # It is refused by suite 17, and 3 is not there: it must say so, and not try for ever.
     expect(agent('ipmi', action='off', **lan(bmc, cipher='auto', password='wrong', workaround_flags='none', **PATIENT)), 1, within=PROMPT)
@@ -452,7 +463,7 @@ def test_same_results_as_fence_ipmilan(bmc, power, more):
         assert theirs.out == ours.out, f'{more}: {theirs}; {ours}'
 
 
-@pytest.mark.parametrize('name', ['ipmi', 'modbus', 'script'])
+@pytest.mark.parametrize('name', ['ipmi', 'modbus', 'redfish', 'script'])
 def test_metadata(name):
     r = expect(agent(name, action='metadata'), 0, f'<resource-agent name="fence_holdfast_{name}"')
     assert run([f'{BUILD}/bin/fence_holdfast_{name}', '-o', 'metadata']).out == r.out

@@ -1,0 +1,7 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "fence/agents/api.h"
+
+int main(int argc, char **argv)
+{
+	return fence_main(&fence_redfish_driver, argc, argv);
+}

@@ -1,0 +1,419 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * fence_holdfast_redfish: power control of a computer system through its BMC (docs/redfish.md).
+ *
+ * Only the system's PowerState "Off" counts as off. The reply to a command and the state of its
+ * task can show that the command failed, but never that it succeeded.
+ */
+#include "fence/agents/redfish_client.h"
+
+#include "fence/agents/api_internal.h"
+#include "util/clock.h"
+
+#include <string.h>
+
+#define TASK_POLL_US USEC_PER_SEC
+#define DOUBTFUL_MAX 2	/* copies of a command that the BMC may have executed despite an error */
+#define PAGES_MAX    64 /* of a collection */
+
+/* The last command. */
+struct command {
+	enum fence_order order;
+	enum redfish_reset reset;
+	bool accepted;
+	bool unavailable;	      /* the BMC has answered it with 503 */
+	bool done;		      /* the power state has shown its effect */
+	unsigned int doubtful;	      /* attempts that failed but may have reached the system */
+	struct fence_error doubt;     /* the error of the last attempt */
+	char task[REDFISH_PATH_SIZE]; /* its task monitor; "": none */
+	ha_time task_due;
+};
+
+struct redfish {
+	struct redfish_client client;
+	char ca_file[FENCE_PATH_SIZE];
+	char path[REDFISH_PATH_SIZE]; /* of the system; "": not discovered yet */
+	struct redfish_system system; /* as last read */
+	bool has_system;
+	struct command command;
+	bool saw_powering_off; /* every reading since one of PoweringOff was that or Off */
+};
+
+static int redfish_check(const struct fence_args *args, void *device, struct fence_error *error)
+{
+	struct redfish *rf = device;
+	struct redfish_settings *s = &rf->client.settings;
+	int r = redfish_settings(args, s, error);
+
+	if (r < 0)
+		return r;
+	memcpy(rf->path, s->system, sizeof rf->path);
+	if (!s->ca_file)
+		return 0;
+	/* A user who could replace this file could impersonate the BMC. */
+	r = fence_path_check(s->ca_file, false, rf->ca_file, error);
+	s->ca_file = rf->ca_file;
+	if (r < 0) {
+		const struct fence_error cause = *error;
+
+		return fence_fail(error, true, "ssl_ca_file of BMC %.80s: %.270s", s->host,
+				  cause.text);
+	}
+	return 0;
+}
+
+static void redfish_close(void *device)
+{
+	redfish_client_close(&((struct redfish *)device)->client);
+}
+
+/* ---- reading ---- */
+
+/* A query ends before the deadline of the program does, so that its error can name the BMC. */
+static ha_time query_end(const struct redfish *rf, ha_time until)
+{
+	const struct redfish_settings *s = &rf->client.settings;
+
+	return ha_time_min(until, ha_time_add(clock_boot(), s->connect_us + s->reply_us));
+}
+
+static int get(struct redfish *rf, const char *path, ha_time until, struct redfish_reply *reply,
+	       struct fence_error *error)
+{
+	const struct redfish_request request = {
+		.path = path, .system = path == rf->path ? path : NULL, .until = until};
+	int r = redfish_send(&rf->client, &request, reply, error);
+
+	if (r >= 0 && (reply->status != 200 || !reply->json))
+		return redfish_fail(&rf->client, path, reply, error);
+	return r;
+}
+
+/* The standard path of the collection saves a request. Otherwise the service root names it. */
+static int get_systems(struct redfish *rf, ha_time until, struct redfish_reply *reply,
+		       struct fence_error *error)
+{
+	const struct redfish_settings *s = &rf->client.settings;
+	char path[REDFISH_PATH_SIZE + sizeof "/Systems"];
+	const char *link;
+	int r;
+
+	(void)snprintf(path, sizeof path, "%s/Systems", s->root);
+	r = get(rf, path, until, reply, error);
+	if (r >= 0 || reply->status != 404)
+		return r;
+	r = get(rf, s->root, until, reply, error);
+	if (r < 0)
+		return r;
+	link = redfish_string(json_object_get(reply->json, "Systems"), "@odata.id");
+	if (redfish_link(s->host, link, path) < 0)
+		return fence_fail(error, true, "BMC %.80s: %.100s has no link to computer systems",
+				  s->host, s->root);
+	return get(rf, path, until, reply, error);
+}
+
+static int read_system(struct redfish *rf, ha_time until, struct fence_error *error)
+{
+	_cleanup_(redfish_reply_clear) struct redfish_reply reply = {0};
+	const char *host = rf->client.settings.host;
+	int r = 0;
+
+	if (!rf->path[0]) {
+		r = get_systems(rf, until, &reply, error);
+		if (r >= 0)
+			r = redfish_only_member(reply.json, host, rf->path, error);
+	}
+	if (r >= 0)
+		r = get(rf, rf->path, until, &reply, error);
+	if (r >= 0)
+		r = redfish_system_parse(reply.json, host, rf->path, &rf->system, error);
+	rf->has_system = r >= 0;
+	rf->saw_powering_off =
+		r >= 0 && (rf->system.state == REDFISH_STATE_POWERING_OFF ||
+			   (rf->system.state == REDFISH_STATE_OFF && rf->saw_powering_off));
+	return r;
+}
+
+static int fail_task(struct redfish *rf, const struct redfish_reply *reply,
+		     struct fence_error *error)
+{
+	const struct command command = rf->command;
+	char message[REDFISH_TEXT_SIZE];
+
+	rf->command = (struct command){.order = command.order};
+	redfish_reply_message(&rf->client, reply, message);
+	/* The next fencing level should not wait for a command that has failed. */
+	return fence_fail(error, command.order != FENCE_ORDER_ON,
+			  "BMC %.80s accepted %s for %.100s, but its task failed: %s",
+			  rf->client.settings.host, redfish_reset_name(command.reset), rf->path,
+			  message[0] ? message : "no reason given");
+}
+
+/* A task monitor that cannot be read is dropped: the power state decides. */
+static int check_task(struct redfish *rf, ha_time until, struct fence_error *error)
+{
+	struct command *command = &rf->command;
+	const struct redfish_request request = {.path = command->task, .until = until};
+	_cleanup_(redfish_reply_clear) struct redfish_reply reply = {0};
+	struct fence_error ignored;
+	int r;
+
+	if (!command->task[0] || command->done || !ha_time_reached(command->task_due, clock_boot()))
+		return 0;
+	r = redfish_send(&rf->client, &request, &reply, &ignored);
+	if (r >= 0 && redfish_task_failed(reply.status, reply.json))
+		return fail_task(rf, &reply, error);
+	if (r < 0 || (reply.status != 200 && reply.status != 202))
+		command->task[0] = '\0';
+	command->task_due = ha_time_add(clock_boot(), TASK_POLL_US);
+	return 0;
+}
+
+static int redfish_read(void *device, ha_time until, enum fence_power *ret_power,
+			struct fence_error *error)
+{
+	struct redfish *rf = device;
+	struct command *command = &rf->command;
+	bool wants_on = command->order == FENCE_ORDER_ON;
+	enum redfish_state state;
+	int r = read_system(rf, query_end(rf, until), error);
+
+	if (r < 0)
+		return r;
+	state = rf->system.state;
+	/* A BMC that is still starting can report a default instead of the real state. */
+	if (state == REDFISH_STATE_OFF && command->unavailable)
+		return fence_fail(error, false, "%s", command->doubt.text);
+	if (state == (wants_on ? REDFISH_STATE_ON : REDFISH_STATE_OFF))
+		command->done = command->accepted || command->doubtful > 0;
+	else if (command->done && state != REDFISH_STATE_UNKNOWN) /* a new command is needed */
+		*command = (struct command){.order = command->order};
+	r = check_task(rf, query_end(rf, until), error);
+	if (r < 0)
+		return r;
+	/* A system in transition has power, but a command to power it on is not complete yet. */
+	if (state == REDFISH_STATE_UNKNOWN ||
+	    (wants_on && state != REDFISH_STATE_ON && state != REDFISH_STATE_OFF))
+		return fence_fail(error, false,
+				  "BMC %.80s reports neither on nor off for %.100s (PowerState: "
+				  "%.60s)",
+				  rf->client.settings.host, rf->path,
+				  rf->system.state_text[0] ? rf->system.state_text : "none");
+	*ret_power = state == REDFISH_STATE_OFF ? FENCE_POWER_OFF : FENCE_POWER_ON;
+	return 0;
+}
+
+static bool redfish_saw_transition(const void *device)
+{
+	return ((const struct redfish *)device)->saw_powering_off;
+}
+
+/* ---- commands ---- */
+
+static bool offers(const struct redfish *rf, enum redfish_reset reset)
+{
+	return rf->system.resets & (1U << reset);
+}
+
+static int check_offered(const struct redfish *rf, enum redfish_reset reset,
+			 struct fence_error *error)
+{
+	const char *host = rf->client.settings.host;
+
+	if (!rf->system.reset[0])
+		return fence_fail(error, true,
+				  "BMC %.80s offers no reset action that belongs to %.100s", host,
+				  rf->path);
+	if (!offers(rf, reset))
+		return fence_fail(error, true,
+				  "BMC %.80s does not offer the reset type %s for %.100s", host,
+				  redfish_reset_name(reset), rf->path);
+	return 0;
+}
+
+/* Nothing replaces ForceOff: the power button toggles, and a hung node ignores a shutdown. */
+static enum redfish_reset reset_for(const struct redfish *rf, enum fence_order order)
+{
+	static const enum redfish_reset resets[] = {
+		[FENCE_ORDER_OFF] = REDFISH_RESET_FORCE_OFF,
+		[FENCE_ORDER_ON] = REDFISH_RESET_ON,
+		[FENCE_ORDER_RESET] = REDFISH_RESET_FORCE_RESTART,
+		[FENCE_ORDER_CYCLE] = REDFISH_RESET_POWER_CYCLE,
+		[FENCE_ORDER_DIAG] = REDFISH_RESET_NMI,
+		[FENCE_ORDER_SOFT] = REDFISH_RESET_GRACEFUL_SHUTDOWN,
+	};
+
+	if (order == FENCE_ORDER_ON && !offers(rf, REDFISH_RESET_ON) &&
+	    offers(rf, REDFISH_RESET_FORCE_ON))
+		return REDFISH_RESET_FORCE_ON;
+	return resets[order];
+}
+
+static bool is_needless(const struct redfish *rf, enum fence_order order)
+{
+	if (order == FENCE_ORDER_ON)
+		return rf->system.state == REDFISH_STATE_ON;
+	return (order == FENCE_ORDER_OFF || order == FENCE_ORDER_SOFT) &&
+	       rf->system.state == REDFISH_STATE_OFF;
+}
+
+static int send_command(struct redfish *rf, ha_time until, struct fence_error *error)
+{
+	struct command *command = &rf->command;
+	const char *name = redfish_reset_name(command->reset);
+	char body[64];
+	const struct redfish_request request = {
+		.path = rf->system.reset, .body = body, .system = rf->path, .until = until};
+	_cleanup_(redfish_reply_clear) struct redfish_reply reply = {0};
+	int r;
+
+	(void)snprintf(body, sizeof body, "{\"ResetType\":\"%s\"}", name);
+	r = redfish_send(&rf->client, &request, &reply, error);
+	command->unavailable = reply.status == 503;
+	if (r >= 0 && (reply.status / 100 == 2 || reply.status == 303)) {
+		command->accepted = true;
+		if (reply.status == 202)
+			memcpy(command->task, reply.location, sizeof command->task);
+		command->task_due = ha_time_add(clock_boot(), TASK_POLL_US);
+		return 0;
+	}
+	/* iDRAC answers 409 and iLO 400 if the system is in that state already. */
+	if (r >= 0 && (reply.status == 400 || reply.status == 409) &&
+	    is_needless(rf, command->order))
+		return 0;
+	if (r >= 0)
+		r = redfish_fail(&rf->client, name, &reply, error);
+	if (reply.delivery == REDFISH_SENT)
+		command->doubtful = DOUBTFUL_MAX;
+	else if (reply.delivery == REDFISH_MAYBE_LOST || reply.status == 302 ||
+		 (reply.status >= 500 && reply.status != 503))
+		command->doubtful++;
+	command->doubt = *error;
+	return r;
+}
+
+/*
+ * A slow BMC queues commands, and a leftover ForceOff would cut the power of the node while it
+ * boots. So a command that the BMC has is not sent again until its effect has been read.
+ */
+static int redfish_order(void *device, enum fence_order order, ha_time until,
+			 struct fence_error *error)
+{
+	struct redfish *rf = device;
+	struct command *command = &rf->command;
+	int r;
+
+	/* A repeated On does no harm, and some BMCs ignore it just after ForceOff. */
+	if (command->order != order || order == FENCE_ORDER_ON)
+		*command = (struct command){.order = order};
+	if (command->accepted || command->done)
+		return 0;
+	if (command->doubtful >= DOUBTFUL_MAX ||
+	    (command->doubtful > 0 && rf->system.state == REDFISH_STATE_POWERING_OFF))
+		return fence_fail(error, false, "%.280s; %s may be pending and is not repeated",
+				  command->doubt.text, redfish_reset_name(command->reset));
+	r = rf->has_system ? 0 : read_system(rf, until, error);
+	if (r < 0)
+		return r;
+	command->reset = reset_for(rf, order);
+	/* Some BMCs list only the reset types that apply in the present state. */
+	if (!offers(rf, command->reset) && is_needless(rf, order))
+		return 0;
+	r = check_offered(rf, command->reset, error);
+	/* ForceOff is sent even if the system reads off, in case that reading is stale. */
+	return r < 0 ? r : send_command(rf, until, error);
+}
+
+/* ---- queries ---- */
+
+/* Also reports a BMC that could not power the system off, before a failover depends on it. */
+static int redfish_monitor(void *device, ha_time until, struct fence_error *error)
+{
+	struct redfish *rf = device;
+	enum fence_power power;
+	int r = redfish_read(device, until, &power, error);
+
+	if (r < 0 || rf->system.state != REDFISH_STATE_ON)
+		return r;
+	return check_offered(rf, REDFISH_RESET_FORCE_OFF, error);
+}
+
+static int redfish_identify(void *device, ha_time until, FILE *out, struct fence_error *error)
+{
+	struct redfish *rf = device;
+	const struct redfish_system *system = &rf->system;
+	int r = read_system(rf, query_end(rf, until), error);
+
+	if (r < 0)
+		return r;
+	if (system->uuid[0])
+		(void)fprintf(out, "uuid=%s\n", system->uuid);
+	if (system->serial[0])
+		(void)fprintf(out, "serial=%s\n", system->serial);
+	if (system->name[0])
+		(void)fprintf(out, "name=%s\n", system->name);
+	return 0;
+}
+
+static int redfish_list(void *device, ha_time until, FILE *out, struct fence_error *error)
+{
+	struct redfish *rf = device;
+	const char *host = rf->client.settings.host;
+	_cleanup_(redfish_reply_clear) struct redfish_reply reply = {0};
+	char path[REDFISH_PATH_SIZE];
+	int r;
+
+	until = query_end(rf, until);
+	r = get_systems(rf, until, &reply, error);
+	for (unsigned int page = 0; r >= 0 && page < PAGES_MAX; page++) {
+		const json_t *members = json_object_get(reply.json, "Members");
+
+		for (size_t i = 0; i < json_array_size(members); i++) {
+			const char *link = redfish_string(json_array_get(members, i), "@odata.id");
+
+			if (redfish_link(host, link, path) >= 0)
+				(void)fprintf(out, "%s,\n", path);
+		}
+		if (redfish_link(host, redfish_string(reply.json, "Members@odata.nextLink"), path) <
+		    0)
+			return 0;
+		r = get(rf, path, until, &reply, error);
+	}
+	return r < 0 ? r
+		     : fence_fail(error, true, "BMC %.80s lists more than %d pages of systems",
+				  host, PAGES_MAX);
+}
+
+static int redfish_certificate(void *device, ha_time until, FILE *out, struct fence_error *error)
+{
+	struct redfish *rf = device;
+
+	return redfish_print_certificate(&rf->client, query_end(rf, until), out, error);
+}
+
+const struct fence_driver fence_redfish_driver = {
+	.name = "fence_holdfast_redfish",
+	.short_text = "Fence agent for Redfish, by libcurl",
+	.long_text = "Switches the power of a computer system through its BMC (Redfish over "
+		     "HTTPS). off succeeds only after the BMC has reported PowerState Off twice; "
+		     "a transitional state or an error never counts as off. reset and diag do not "
+		     "confirm that the node was off.",
+	.params = fence_redfish_params,
+	.n_params = FENCE_REDFISH_PARAMS,
+	.actions = FENCE_ACTION_BIT(FENCE_ACTION_STATUS) | FENCE_ACTION_BIT(FENCE_ACTION_LIST) |
+		   FENCE_ACTION_BIT(FENCE_ACTION_OFF) | FENCE_ACTION_BIT(FENCE_ACTION_ON) |
+		   FENCE_ACTION_BIT(FENCE_ACTION_REBOOT) | FENCE_ACTION_BIT(FENCE_ACTION_RESET) |
+		   FENCE_ACTION_BIT(FENCE_ACTION_CYCLE) | FENCE_ACTION_BIT(FENCE_ACTION_DIAG) |
+		   FENCE_ACTION_BIT(FENCE_ACTION_SOFT) | FENCE_ACTION_BIT(FENCE_ACTION_IDENTIFY) |
+		   FENCE_ACTION_BIT(FENCE_ACTION_CERTIFICATE),
+	.device_size = sizeof(struct redfish),
+	.check = redfish_check,
+	.read = redfish_read,
+	.order = redfish_order,
+	.saw_transition = redfish_saw_transition,
+	.list = redfish_list,
+	.identify = redfish_identify,
+	.certificate = redfish_certificate,
+	.monitor = redfish_monitor,
+	.close = redfish_close,
+};

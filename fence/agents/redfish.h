@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_FENCE_AGENTS_REDFISH_H
+#define HF_FENCE_AGENTS_REDFISH_H
+
+/*
+ * The parts of fence_holdfast_redfish that do no I/O: its parameters, and the parsers of what a BMC
+ * sends. The protocol is DMTF DSP0266; the resources are described in DSP0268.
+ */
+
+#include "fence/agents/api.h"
+
+#include <jansson.h>
+
+#define REDFISH_HOST_SIZE 280		  /* bytes of "host:port" */
+#define REDFISH_PATH_SIZE 256		  /* bytes of a path on the BMC */
+#define REDFISH_TEXT_SIZE 128		  /* bytes kept of a text from the BMC */
+#define REDFISH_BODY_MAX  (1024U * 1024U) /* bytes of a reply; a system has about 10 KiB */
+
+/* ---- redfish_settings.c ---- */
+
+/* In the order of the options of the parameter `auth`. */
+enum redfish_auth { REDFISH_AUTH_AUTO, REDFISH_AUTH_BASIC, REDFISH_AUTH_SESSION };
+
+struct redfish_settings {
+	char host[REDFISH_HOST_SIZE];	/* "host:port" as in a URL */
+	char root[REDFISH_PATH_SIZE];	/* the service root, without a trailing slash */
+	char system[REDFISH_PATH_SIZE]; /* likewise; "": the BMC must have exactly one system */
+	const char *username, *password;
+	const char *ca_file; /* NULL: the system's trust store, unless `pin` or `insecure` is set */
+	const char *pin;     /* as CURLOPT_PINNEDPUBLICKEY takes it; NULL: none */
+	bool insecure;
+	enum redfish_auth auth;
+	uint64_t connect_us, reply_us;
+};
+
+#define FENCE_REDFISH_PARAMS 15
+extern const struct fence_param fence_redfish_params[FENCE_REDFISH_PARAMS];
+
+/* `ret` keeps pointers into `args`, and is written on success only. Every error is final. */
+_must_check_ int redfish_settings(const struct fence_args *args, struct redfish_settings *ret,
+				  struct fence_error *error);
+
+/* ---- redfish_reply.c ---- */
+
+/*
+ * The path that a link or a Location header names on `host`. -EXDEV: it names another host or
+ * scheme, which must never get the credentials. -EINVAL: it is NULL, malformed or too long.
+ */
+_must_check_ int redfish_link(const char *host, const char *link, char ret[REDFISH_PATH_SIZE]);
+/* Whether `path` belongs to another member of the collection that contains `system`. */
+bool redfish_is_other_system(const char *system, const char *path);
+
+/*
+ * Parses `n` bytes, which it may modify. Returns a JSON object that the caller owns, or NULL if the
+ * body is not one or has an ambiguous power state. The functions below accept NULL.
+ */
+json_t *redfish_parse(char *body, size_t n);
+/* The string `key` of `object`, owned by `object`; NULL if there is none or it contains a NUL. */
+const char *redfish_string(const json_t *object, const char *key);
+
+enum redfish_state {
+	REDFISH_STATE_UNKNOWN, /* missing, null, unrecognized or not trustworthy */
+	REDFISH_STATE_ON,
+	REDFISH_STATE_OFF,
+	REDFISH_STATE_POWERING_ON,
+	REDFISH_STATE_POWERING_OFF,
+	REDFISH_STATE_PAUSED,
+};
+
+enum redfish_reset {
+	REDFISH_RESET_FORCE_OFF,
+	REDFISH_RESET_ON,
+	REDFISH_RESET_FORCE_ON,
+	REDFISH_RESET_FORCE_RESTART,
+	REDFISH_RESET_POWER_CYCLE,
+	REDFISH_RESET_NMI,
+	REDFISH_RESET_GRACEFUL_SHUTDOWN,
+	REDFISH_RESET_COUNT
+};
+/* Its value of ResetType. */
+const char *redfish_reset_name(enum redfish_reset reset);
+
+/* A ComputerSystem resource. All texts are printable; "" means that the BMC sent none. */
+struct redfish_system {
+	enum redfish_state state;
+	char state_text[REDFISH_TEXT_SIZE]; /* the state as reported, for messages */
+	char reset[REDFISH_PATH_SIZE];	    /* target of the reset action; "": no usable one */
+	unsigned int resets; /* bits of enum redfish_reset; all if the BMC lists no values */
+	char uuid[REDFISH_TEXT_SIZE], serial[REDFISH_TEXT_SIZE], name[REDFISH_TEXT_SIZE];
+};
+
+/*
+ * Interprets the reply of `host` to a GET of `path`. Fails if it describes anything but the
+ * computer system at that path: a chassis and the BMC itself have a power state too.
+ */
+_must_check_ int redfish_system_parse(const json_t *json, const char *host, const char *path,
+				      struct redfish_system *ret, struct fence_error *error);
+/* The path of the only member of a collection of systems. Fails unless there is exactly one. */
+_must_check_ int redfish_only_member(const json_t *json, const char *host,
+				     char ret[REDFISH_PATH_SIZE], struct fence_error *error);
+
+/* The most specific message of an error reply or a task, printable; "" if there is none. */
+void redfish_message(const json_t *json, char ret[REDFISH_TEXT_SIZE]);
+/* Whether an error reply says that the BMC has no free session. */
+bool redfish_is_session_limit(const json_t *json);
+/* Whether the reply of a task monitor, with this HTTP status, says that the operation failed. */
+bool redfish_task_failed(long status, const json_t *json);
+
+#endif

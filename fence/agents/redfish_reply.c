@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Parsers of Redfish replies. No I/O. Whatever is in doubt yields an error, never "off". */
+#include "fence/agents/redfish.h"
+
+#include "util/utf8.h"
+
+#include <errno.h>
+#include <string.h>
+#include <strings.h>
+
+#define RESET_ACTION "#ComputerSystem.Reset"
+
+/* ---- links ---- */
+
+/* Whether the `n` bytes at `authority` name `host`, which always includes its port. */
+static bool is_host(const char *host, const char *authority, size_t n)
+{
+	return n > 0 && strncasecmp(host, authority, n) == 0 &&
+	       (host[n] == '\0' || strcmp(host + n, ":443") == 0);
+}
+
+int redfish_link(const char *host, const char *link, char ret[REDFISH_PATH_SIZE])
+{
+	if (!link)
+		return -EINVAL;
+	if (strncasecmp(link, "https://", 8) == 0)
+		link += strlen("https:");
+	else if (strncasecmp(link, "http://", 7) == 0)
+		return -EXDEV;
+	if (strncmp(link, "//", 2) == 0) {
+		size_t n = strcspn(link + 2, "/");
+
+		if (!is_host(host, link + 2, n))
+			return -EXDEV;
+		link += 2 + n;
+	}
+	/* Empty and dot segments would defeat the comparison of paths. */
+	if (link[0] != '/' || strlen(link) >= REDFISH_PATH_SIZE || strstr(link, "//") ||
+	    strstr(link, "/.") || strcasestr(link, "/%2e"))
+		return -EINVAL;
+	for (const unsigned char *at = (const unsigned char *)link; *at; at++)
+		if (*at <= ' ' || *at > '~' || *at == '#' || *at == '\\')
+			return -EINVAL;
+	memcpy(ret, link, strlen(link) + 1);
+	return 0;
+}
+
+static size_t length_without_slash(const char *path)
+{
+	size_t n = strlen(path);
+
+	return n > 0 && path[n - 1] == '/' ? n - 1 : n;
+}
+
+/* BMCs differ in trailing slashes, and iLO ignores case. */
+static bool is_same_path(const char *a, const char *b)
+{
+	size_t n = length_without_slash(a);
+
+	return n == length_without_slash(b) && strncasecmp(a, b, n) == 0;
+}
+
+bool redfish_is_other_system(const char *system, const char *path)
+{
+	size_t n = length_without_slash(system);
+	const char *slash = memrchr(system, '/', n);
+
+	if (!slash || strncasecmp(system, path, (size_t)(slash - system) + 1) != 0)
+		return false;
+	return strncasecmp(system, path, n) != 0 ||
+	       (path[n] != '\0' && path[n] != '/' && path[n] != '?');
+}
+
+/* ---- JSON ---- */
+
+static bool occurs_twice(const char *body, size_t n, const char *word)
+{
+	const char *first = memmem(body, n, word, strlen(word));
+
+	return first && memmem(first + 1, n - (size_t)(first + 1 - body), word, strlen(word));
+}
+
+json_t *redfish_parse(char *body, size_t n)
+{
+	json_error_t error;
+	json_t *json;
+
+	if (n == 0)
+		return NULL;
+	/* Inventory strings can hold any bytes. Invalid UTF-8 there must not prevent fencing. */
+	for (size_t i = 0; i < n; i++)
+		if ((unsigned char)body[i] > 0x7f)
+			body[i] = '?';
+	json = json_loadb(body, n, JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
+	/* Neither must a repeated key, unless it can be the power state. */
+	if (!json && json_error_code(&error) == json_error_duplicate_key &&
+	    !occurs_twice(body, n, "\"PowerState\""))
+		json = json_loadb(body, n, JSON_ALLOW_NUL, &error);
+	if (json_is_object(json))
+		return json;
+	json_decref(json);
+	return NULL;
+}
+
+const char *redfish_string(const json_t *object, const char *key)
+{
+	const json_t *value = json_object_get(object, key);
+	const char *text = json_string_value(value);
+
+	return text && strlen(text) == json_string_length(value) ? text : NULL;
+}
+
+static bool has_value(const json_t *object, const char *key, const char *value)
+{
+	const char *text = redfish_string(object, key);
+
+	return text && strcasecmp(text, value) == 0;
+}
+
+static bool has_prefix(const char *text, const char *prefix)
+{
+	return text && strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Copies a string up to its first NUL, with which some BMCs pad inventory data. */
+static void copy_text(char ret[REDFISH_TEXT_SIZE], const json_t *object, const char *key)
+{
+	const char *text = json_string_value(json_object_get(object, key));
+
+	(void)utf8_clean(ret, REDFISH_TEXT_SIZE, text ? text : "", text ? strlen(text) : 0);
+}
+
+/* ---- computer systems ---- */
+
+const char *redfish_reset_name(enum redfish_reset reset)
+{
+	static const char *const names[REDFISH_RESET_COUNT] = {
+		[REDFISH_RESET_FORCE_OFF] = "ForceOff",
+		[REDFISH_RESET_ON] = "On",
+		[REDFISH_RESET_FORCE_ON] = "ForceOn",
+		[REDFISH_RESET_FORCE_RESTART] = "ForceRestart",
+		[REDFISH_RESET_POWER_CYCLE] = "PowerCycle",
+		[REDFISH_RESET_NMI] = "Nmi",
+		[REDFISH_RESET_GRACEFUL_SHUTDOWN] = "GracefulShutdown",
+	};
+
+	return names[reset];
+}
+
+static void parse_state(const json_t *json, struct redfish_system *system)
+{
+	static const char *const names[] = {
+		[REDFISH_STATE_ON] = "On",
+		[REDFISH_STATE_OFF] = "Off",
+		[REDFISH_STATE_POWERING_ON] = "PoweringOn",
+		[REDFISH_STATE_POWERING_OFF] = "PoweringOff",
+		[REDFISH_STATE_PAUSED] = "Paused",
+	};
+	const json_t *status = json_object_get(json, "Status");
+
+	for (size_t i = REDFISH_STATE_ON; i < FENCE_LENGTH(names); i++)
+		if (has_value(json, "PowerState", names[i]))
+			system->state = (enum redfish_state)i;
+	if (redfish_string(json, "PowerState"))
+		copy_text(system->state_text, json, "PowerState");
+	/* An enclosure manager that has no contact with a blade cannot know that it is off. */
+	if (system->state == REDFISH_STATE_OFF &&
+	    (has_value(status, "State", "Absent") ||
+	     has_value(status, "State", "UnavailableOffline"))) {
+		system->state = REDFISH_STATE_UNKNOWN;
+		(void)snprintf(system->state_text, sizeof system->state_text, "Off, but %s",
+			       redfish_string(status, "State"));
+	}
+}
+
+static unsigned int parse_resets(const json_t *action)
+{
+	const json_t *values = json_object_get(action, "ResetType@Redfish.AllowableValues");
+	unsigned int resets = 0;
+
+	if (json_array_size(values) == 0)
+		return (1U << REDFISH_RESET_COUNT) - 1;
+	for (size_t i = 0; i < json_array_size(values); i++) {
+		const char *value = json_string_value(json_array_get(values, i));
+
+		for (unsigned int k = 0; value && k < REDFISH_RESET_COUNT; k++)
+			if (strcmp(value, redfish_reset_name((enum redfish_reset)k)) == 0)
+				resets |= 1U << k;
+	}
+	return resets;
+}
+
+int redfish_system_parse(const json_t *json, const char *host, const char *path,
+			 struct redfish_system *ret, struct fence_error *error)
+{
+	const json_t *action = json_object_get(json_object_get(json, "Actions"), RESET_ACTION);
+	const char *type = redfish_string(json, "@odata.type");
+	struct redfish_system system = {.resets = parse_resets(action)};
+	char id[REDFISH_PATH_SIZE], text[REDFISH_TEXT_SIZE];
+
+	if (type ? !has_prefix(type, "#ComputerSystem.") : !action) {
+		copy_text(text, json, "@odata.type");
+		/* A reply without a type can come from a BMC that is still starting. */
+		return fence_fail(error, type != NULL,
+				  "BMC %.80s: %.100s is not a computer system (its type is %.60s); "
+				  "check systems_uri",
+				  host, path, text[0] ? text : "missing");
+	}
+	/* Some BMCs answer for their first system, whichever was requested. */
+	if (json_object_get(json, "@odata.id") &&
+	    (redfish_link(host, redfish_string(json, "@odata.id"), id) < 0 ||
+	     !is_same_path(id, path))) {
+		copy_text(text, json, "@odata.id");
+		return fence_fail(error, true,
+				  "BMC %.80s answered the request for %.100s with the system "
+				  "\"%.100s\"; check systems_uri",
+				  host, path, text);
+	}
+	parse_state(json, &system);
+	if (redfish_link(host, redfish_string(action, "target"), system.reset) < 0 ||
+	    redfish_is_other_system(path, system.reset))
+		system.reset[0] = '\0';
+	copy_text(system.uuid, json, "UUID");
+	copy_text(system.name, json, "HostName");
+	/* Dell's SerialNumber is that of the board. The service tag, which DMI shows, is in SKU. */
+	if (has_prefix(redfish_string(json, "Manufacturer"), "Dell"))
+		copy_text(system.serial, json, "SKU");
+	if (!system.serial[0])
+		copy_text(system.serial, json, "SerialNumber");
+	*ret = system;
+	return 0;
+}
+
+int redfish_only_member(const json_t *json, const char *host, char ret[REDFISH_PATH_SIZE],
+			struct fence_error *error)
+{
+	const json_t *members = json_object_get(json, "Members");
+	size_t n = json_array_size(members);
+	char first[REDFISH_TEXT_SIZE], second[REDFISH_TEXT_SIZE];
+
+	if (n == 0)
+		return fence_fail(error, false, "BMC %.80s lists no computer system", host);
+	copy_text(first, json_array_get(members, 0), "@odata.id");
+	copy_text(second, json_array_get(members, 1), "@odata.id");
+	if (n > 1 || json_integer_value(json_object_get(json, "Members@odata.count")) > 1 ||
+	    redfish_string(json, "Members@odata.nextLink"))
+		return fence_fail(error, true,
+				  "BMC %.80s has several systems (%.80s, %.80s%s); set systems_uri "
+				  "to the one of this node",
+				  host, first, second,
+				  n > 2	   ? ", ..."
+				  : n == 1 ? "..."
+					   : "");
+	if (redfish_link(host, redfish_string(json_array_get(members, 0), "@odata.id"), ret) < 0)
+		return fence_fail(error, true,
+				  "BMC %.80s lists its system under the unusable link \"%.100s\"",
+				  host, first);
+	return 0;
+}
+
+/* ---- errors and tasks ---- */
+
+/* An error reply has its messages in "error"; a task has them in "Messages". */
+static const json_t *messages_of(const json_t *json)
+{
+	const json_t *error = json_object_get(json, "error");
+
+	return error ? json_object_get(error, "@Message.ExtendedInfo")
+		     : json_object_get(json, "Messages");
+}
+
+void redfish_message(const json_t *json, char ret[REDFISH_TEXT_SIZE])
+{
+	const json_t *messages = messages_of(json), *error = json_object_get(json, "error");
+	/* The messages of a task are a log, whose last entry is the result. */
+	const json_t *message = json_array_get(messages, error ? 0 : json_array_size(messages) - 1);
+
+	copy_text(ret, message, "Message");
+	if (!ret[0]) /* iLO sends only the identifier */
+		copy_text(ret, message, "MessageId");
+	if (!ret[0])
+		copy_text(ret, error, "message");
+}
+
+static bool names_session_limit(const char *id)
+{
+	/* The DMTF base registry, and iDRAC's own. */
+	return id && (strstr(id, "SessionLimitExceeded") || strstr(id, "CreateLimitReached") ||
+		      strstr(id, "RAC0218"));
+}
+
+bool redfish_is_session_limit(const json_t *json)
+{
+	const json_t *messages = messages_of(json);
+
+	for (size_t i = 0; i < json_array_size(messages); i++)
+		if (names_session_limit(redfish_string(json_array_get(messages, i), "MessageId")))
+			return true;
+	return names_session_limit(redfish_string(json_object_get(json, "error"), "code"));
+}
+
+bool redfish_task_failed(long status, const json_t *json)
+{
+	/* When the operation has ended, the monitor returns the reply of the operation itself. */
+	return status == 400 || status == 409 || status == 500 ||
+	       has_value(json, "TaskState", "Exception") ||
+	       has_value(json, "TaskState", "Killed") || has_value(json, "TaskState", "Cancelled");
+}
