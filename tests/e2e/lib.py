@@ -480,6 +480,17 @@ groups = {self.groups or self.default_groups()};
             todo += children.get(pid, [])
         return out
 
+    def daemon_pid(self, node):
+        """Returns the pid of holdfastd once start() has set up the node's mount namespace."""
+        pid = self.agents[node].pid
+
+        def started():
+            with contextlib.suppress(FileNotFoundError):
+                return os.path.basename(os.readlink(f'/proc/{pid}/exe')).startswith('holdfastd')
+            return False
+        self.wait(f'holdfastd to start on {node}', started)
+        return pid
+
     def signal(self, node, sig, tree=True):
         self.frozen |= sig == signal.SIGSTOP
         for pid in self.tree(node) if tree else [self.agents[node].pid]:

@@ -49,7 +49,7 @@ class Disk(Services):
 
     def within(self, node, script):
         """Runs a script that sees what the agent of a node sees. Its process, which may go on."""
-        return subprocess.Popen(['nsenter', '-t', str(self.tree(node)[0]), '-m', 'sh', '-c', script],
+        return subprocess.Popen(['nsenter', '-t', str(self.daemon_pid(node)), '-m', 'sh', '-c', script],
                                 stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
 
 

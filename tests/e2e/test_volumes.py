@@ -72,7 +72,7 @@ class Volumes(Cluster):
 
     def within(self, node, script, data=b''):
         """What a program on that node does with the volume."""
-        r = subprocess.run(['nsenter', '-t', str(self.tree(node)[0]), '-m', 'sh', '-c', script], input=data,
+        r = subprocess.run(['nsenter', '-t', str(self.daemon_pid(node)), '-m', 'sh', '-c', script], input=data,
                            capture_output=True, check=False)
         check(r.returncode == 0, f'{script}: {r.stderr}')
         return r.stdout
@@ -399,11 +399,16 @@ def test_volume_restore(use_cluster):
     c.cli('n3', *back)
     refused = c.cli('n3', 'volume', 'snapshot', 'db', 'monday', '--delete', check=False)
     check(refused.returncode == 1, f'it removes what is needed: {refused}')
+    commands = c.drbd.nodes[owner].log
+    before = len(commands)
     c.cli('n3', 'group', 'start', 'db', owner)
-    c.wait('it to begin', lambda: any(w[0] == 'lvchange' and 'vg0/hf-1.monday' in w for w in c.drbd.nodes[owner].log[-20:]))
+    c.wait('the rollback to begin',
+           lambda: any(w[0] == 'lvchange' and 'vg0/hf-1.monday' in w for w in commands[before:]))
     c.kill_agent(owner)
     c.start(owner)
-    owner = c.wait_group('n3', 'db')['current']
+    # The other nodes may still show the state from before the kill, so the new daemon is asked.
+    c.wait_members(owner, c.names)
+    owner = c.wait_group(owner, 'db')['current']
     c.wait('the volume', lambda: os.path.islink(f'{c.drbd.nodes[owner].folder}/holdfast/volume/db'))
     check(c.within(owner, f'mount {device} {folder}; cat {folder}/word; umount {folder}') == b'old\n', 'it has not got its data back')
     c.wait_copies('n3', 'db', n1='complete', n2='complete')
