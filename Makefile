@@ -118,8 +118,12 @@ $(B)/lib/libhb.a: $(B)/obj/hb/bpf/object.o
 
 # The types of the core's state, which the next agent reads if it is of another build (agent/layout.h). They are those of this
 # machine, with its C library's headers, which clang does not read for BPF. Only its code generator for BPF writes them as BTF.
-$(B)/obj/agent/core.btf: core/internal.h | libraries
-	$(call say,BTF,$@)mkdir -p $(@D); printf '#include "core/internal.h"\nstruct core core;\n' | \
+# The state stores enums as uint8_t, so each enum of its headers gets a variable, except for those that are never stored.
+TRANSIENT_ENUMS := core_event_type core_action_type resource_result asked_result fence_order peer_state disk_reply_kind \
+                   event_id event_severity job_kind names_kind switched durability
+$(B)/obj/agent/core.btf: core/internal.h Makefile | libraries
+	$(call say,BTF,$@)mkdir -p $(@D); set -o pipefail; { printf '#include "core/internal.h"\nstruct core core;\n'; \
+	  $(BPF_CC) $(CPPFLAGS) -w -E $< | sed -n 's/^enum \([a-z0-9_]*\) {.*/enum \1 enum_\1;/p' | grep -vw $(TRANSIENT_ENUMS:%=-e %); } | \
 	$(BPF_CC) $(CPPFLAGS) -std=gnu17 -fms-extensions -O2 -g -w -MMD -MP -MF $@.d -MT $@ -emit-llvm -x c -c -o $@.bc - && \
 	$(BPF_CC) -target bpf -g -Wno-override-module -x ir -c -o $@.o $@.bc && llvm-objcopy --dump-section .BTF=$@ $@.o /dev/null
 $(B)/obj/agent/core_layout.c: $(B)/obj/agent/core.btf

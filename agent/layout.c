@@ -2,12 +2,17 @@
 #include "agent/layout.h"
 
 #include "util/cleanup.h"
+#include "util/why.h"
 
 #include <bpf/btf.h>
 #include <errno.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define PATH_SIZE 160
+#define DEPTH_MAX 32
 
 /* A type of `from`, and one of `to`. */
 struct pair {
@@ -44,6 +49,224 @@ static const char *name_of(const struct btf *btf, const struct btf_member *m)
 	const char *name = btf__name_by_offset(btf, m->name_off);
 
 	return name ? name : "";
+}
+
+static struct btf *open_types(const char *name, const struct layout *layout, __u32 *ret_id)
+{
+	struct btf *btf = btf__new(layout->types, (__u32)layout->bytes);
+	__s32 id = btf ? btf__find_by_name_kind(btf, name, BTF_KIND_STRUCT) : -EINVAL;
+
+	if (id <= 0 || size_of(btf, (__u32)id) != layout->size) {
+		btf__free(btf);
+		return NULL;
+	}
+	*ret_id = (__u32)id;
+	return btf;
+}
+
+/* ---- schema ---- */
+
+struct field {
+	char path[PATH_SIZE];
+	__u32 type;
+	unsigned int depth;
+	/* Members of a union share their bytes, so their offsets in it are part of the schema. */
+	bool in_union;
+	size_t offset;
+};
+
+static int describe(FILE *out, const struct btf *btf, const struct field *field);
+
+static int describe_members(FILE *out, const struct btf *btf, const struct field *field,
+			    const struct btf_type *type)
+{
+	const struct btf_member *m = btf_members(type);
+	int r = 0;
+
+	for (__u32 i = 0; r >= 0 && i < btf_vlen(type); i++) {
+		const char *name = name_of(btf, &m[i]);
+		struct field member = {
+			.type = m[i].type,
+			.depth = field->depth + 1,
+			.in_union = field->in_union || btf_is_union(type),
+			.offset = field->in_union ? field->offset + m[i].offset / 8 : 0,
+		};
+
+		if (btf_member_bitfield_size(type, i) ||
+		    snprintf(member.path, PATH_SIZE, "%s%s%s", field->path,
+			     *field->path && *name ? "." : "", name) >= PATH_SIZE)
+			return -EINVAL;
+		r = describe(out, btf, &member);
+	}
+	return r;
+}
+
+static int describe_array(FILE *out, const struct btf *btf, const struct field *field,
+			  const struct btf_array *array)
+{
+	struct field element = *field;
+
+	element.type = array->type;
+	element.depth++;
+	if (snprintf(element.path, PATH_SIZE, "%s[]", field->path) >= PATH_SIZE)
+		return -EINVAL;
+	(void)fprintf(out, "%s: array of %u", field->path, array->nelems);
+	if (field->in_union)
+		(void)fprintf(out, " in steps of %zu", size_of(btf, array->type));
+	(void)fputc('\n', out);
+	return describe(out, btf, &element);
+}
+
+static int describe_scalar(FILE *out, const struct btf *btf, const struct field *field,
+			   const struct btf_type *type)
+{
+	const char *name = btf__name_by_offset(btf, type->name_off);
+
+	(void)fprintf(out, "%s: ", field->path);
+	if (btf_is_ptr(type))
+		(void)fputs("pointer", out);
+	else if (btf_is_any_enum(type))
+		(void)fprintf(out, "enum%u", type->size * 8);
+	else if (!btf_is_int(type))
+		return -EINVAL;
+	else if (btf_int_encoding(type) & BTF_INT_BOOL)
+		(void)fputs("bool", out);
+	else if (name && strcmp(name, "char") == 0) /* its sign depends on the architecture */
+		(void)fputs("char", out);
+	else
+		(void)fprintf(out, "%sint%u", btf_int_encoding(type) & BTF_INT_SIGNED ? "" : "u",
+			      type->size * 8);
+	if (field->in_union)
+		(void)fprintf(out, " at union offset %zu", field->offset);
+	(void)fputc('\n', out);
+	return 0;
+}
+
+static int describe(FILE *out, const struct btf *btf, const struct field *field)
+{
+	__u32 id = field->type;
+	const struct btf_type *type = type_of(btf, &id);
+
+	if (field->depth > DEPTH_MAX)
+		return -EINVAL;
+	if (btf_is_composite(type))
+		return describe_members(out, btf, field, type);
+	if (btf_is_array(type))
+		return describe_array(out, btf, field, btf_array(type));
+	return describe_scalar(out, btf, field, type);
+}
+
+/* A name that ends with an underscore, such as WANTED_COUNT_, is a bound and is never stored. */
+static void describe_enum(FILE *out, const struct btf *btf, const struct btf_type *type)
+{
+	for (__u32 i = 0; i < btf_vlen(type); i++) {
+		bool wide = btf_is_enum64(type);
+		const char *name = btf__name_by_offset(btf, wide ? btf_enum64(type)[i].name_off
+								 : btf_enum(type)[i].name_off);
+		long long value = wide ? (long long)btf_enum64_value(&btf_enum64(type)[i])
+				       : btf_enum(type)[i].val;
+
+		if (name && *name && name[strlen(name) - 1] != '_')
+			(void)fprintf(out, "enum %s.%s: %lld\n",
+				      btf__name_by_offset(btf, type->name_off) ?: "", name, value);
+	}
+}
+
+static int schema_of(const struct btf *btf, __u32 id, char **ret)
+{
+	char *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+	int r;
+
+	if (!out)
+		return -ENOMEM;
+	r = describe(out, btf, &(struct field){.type = id});
+	for (__u32 i = 1; i < btf__type_cnt(btf); i++)
+		if (btf_is_any_enum(btf__type_by_id(btf, i)))
+			describe_enum(out, btf, btf__type_by_id(btf, i));
+	if (ferror(out))
+		r = -ENOMEM;
+	if (fclose(out) != 0)
+		r = -ENOMEM;
+	if (r < 0)
+		free(text);
+	else
+		*ret = text;
+	return r;
+}
+
+int layout_schema(const char *name, const struct layout *layout, char **ret)
+{
+	__u32 id;
+	struct btf *btf = open_types(name, layout, &id);
+	int r = btf ? schema_of(btf, id, ret) : -EINVAL;
+
+	btf__free(btf);
+	return r;
+}
+
+/* ---- compatibility ---- */
+
+static const char *next_line(const char *line)
+{
+	line = strchrnul(line, '\n');
+	return *line ? line + 1 : line;
+}
+
+/* Returns the line of `schema` that starts with the `n` bytes of `start`, or NULL. */
+static const char *find_line(const char *schema, const char *start, size_t n)
+{
+	for (const char *line = schema; *line; line = next_line(line))
+		if (strncmp(line, start, n) == 0)
+			return line;
+	return NULL;
+}
+
+static bool is_dropped(const char *entry, const char *const *dropped)
+{
+	for (; dropped && *dropped; dropped++) {
+		size_t n = strlen(*dropped);
+
+		if (strncmp(entry, *dropped, n) == 0 && entry[n] && strchr(":.[", entry[n]))
+			return true;
+	}
+	return false;
+}
+
+int layout_check(const char *from, const char *to, const char *const *dropped,
+		 char error[LAYOUT_ERROR_SIZE])
+{
+	for (const char *old = from; *old; old = next_line(old)) {
+		size_t n = strcspn(old, "\n"), key = strcspn(old, ":\n");
+		const char *new;
+
+		if (n == 0 || *old == '#')
+			continue;
+		new = find_line(to, old, key + 1);
+		if (!new && is_dropped(old, dropped))
+			continue;
+		if (!new || key == n)
+			return say_why(error, LAYOUT_ERROR_SIZE, -ERANGE, "%.*s no longer exists",
+				       (int)key, old);
+		if (strcspn(new, "\n") != n || strncmp(old, new, n) != 0)
+			return say_why(error, LAYOUT_ERROR_SIZE, -ERANGE,
+				       "%.*s changed from%.*s to%.*s", (int)key, old,
+				       (int)(n - key - 1), old + key + 1,
+				       (int)strcspn(new + key + 1, "\n"), new + key + 1);
+	}
+	return 0;
+}
+
+static int check_types(const struct translation *t, struct pair p, const char *const *dropped,
+		       char error[LAYOUT_ERROR_SIZE])
+{
+	_cleanup_free_ char *from = NULL, *to = NULL;
+	int r = schema_of(t->from, p.from, &from);
+
+	if (r >= 0)
+		r = schema_of(t->to, p.to, &to);
+	return r < 0 ? r : layout_check(from, to, dropped, error);
 }
 
 /* ---- what is as it was ---- */
@@ -88,55 +311,15 @@ static bool is_same(struct translation *t, struct pair p)
 
 /* ---- what is not ---- */
 
-static int copy(struct translation *t, struct pair p, const uint8_t *src, uint8_t *dst);
+static void copy(struct translation *t, struct pair p, const uint8_t *src, uint8_t *dst);
 
-static uint64_t load(const uint8_t *at, size_t size)
-{
-	uint16_t two;
-	uint32_t four;
-	uint64_t eight = *at;
-
-	if (size == sizeof two) {
-		memcpy(&two, at, sizeof two);
-		return two;
-	}
-	if (size == sizeof four) {
-		memcpy(&four, at, sizeof four);
-		return four;
-	}
-	if (size == sizeof eight)
-		memcpy(&eight, at, sizeof eight);
-	return eight;
-}
-
-static int copy_number(const uint8_t *src, size_t from, uint8_t *dst, size_t to)
-{
-	uint64_t v = load(src, from);
-
-	if (to == sizeof(uint8_t))
-		*dst = (uint8_t)v;
-	else if (to == sizeof(uint16_t))
-		memcpy(dst, &(uint16_t){(uint16_t)v}, to);
-	else if (to == sizeof(uint32_t))
-		memcpy(dst, &(uint32_t){(uint32_t)v}, to);
-	else
-		memcpy(dst, &v, to);
-	return load(dst, to) == v ? 0 : -ERANGE;
-}
-
-static int copy_array(struct translation *t, const struct btf_array *from,
-		      const struct btf_array *to, const uint8_t *src, uint8_t *dst)
+static void copy_array(struct translation *t, const struct btf_array *from,
+		       const struct btf_array *to, const uint8_t *src, uint8_t *dst)
 {
 	size_t old = size_of(t->from, from->type), new = size_of(t->to, to->type);
-	const struct pair element = {from->type, to->type};
-	int r = 0;
 
-	for (size_t i = to->nelems * old; i < from->nelems * old; i++)
-		if (src[i])
-			return -ERANGE;
-	for (size_t i = 0; r >= 0 && i < to->nelems && i < from->nelems; i++)
-		r = copy(t, element, src + i * old, dst + i * new);
-	return r;
+	for (size_t i = 0; i < to->nelems && i < from->nelems; i++)
+		copy(t, (struct pair){from->type, to->type}, src + i * old, dst + i * new);
 }
 
 /* The member of this name, also within one that has no name. NULL: there is none. */
@@ -160,65 +343,57 @@ static const uint8_t *find(const struct btf *btf, __u32 id, const char *name, co
 	return NULL;
 }
 
-static int copy_members(struct translation *t, struct pair p, const uint8_t *src, uint8_t *dst)
+static void copy_members(struct translation *t, struct pair p, const uint8_t *src, uint8_t *dst)
 {
 	const struct btf_type *to = type_of(t->to, &p.to);
 	const struct btf_member *m = btf_members(to);
-	int r = 0;
 
-	for (__u32 i = 0; r >= 0 && i < btf_vlen(to); i++) {
+	for (__u32 i = 0; btf_is_composite(to) && i < btf_vlen(to); i++) {
 		struct pair member = {p.from, m[i].type};
 		const char *name = name_of(t->to, &m[i]);
 		uint8_t *there = dst + m[i].offset / 8;
 		const uint8_t *here;
 
-		if (btf_member_bitfield_size(to, i))
-			return -EINVAL;
 		if (!*name) {
-			r = copy_members(t, member, src, there);
+			copy_members(t, member, src, there);
 			continue;
 		}
 		here = find(t->from, p.from, name, src, &member.from);
 		if (here)
-			r = copy(t, member, here, there);
+			copy(t, member, here, there);
 	}
-	return r;
 }
 
-static int copy(struct translation *t, struct pair p, const uint8_t *src, uint8_t *dst)
+/* After check_types(), anything that is not copied here is a pointer or a dropped field. */
+static void copy(struct translation *t, struct pair p, const uint8_t *src, uint8_t *dst)
 {
 	const struct btf_type *from = type_of(t->from, &p.from), *to = type_of(t->to, &p.to);
 
-	if (is_same(t, p)) {
+	if (is_same(t, p))
 		memcpy(dst, src, size_of(t->to, p.to));
-		return 0;
-	}
-	if (btf_is_ptr(to))
-		return 0;
-	if (btf_is_composite(from) && btf_is_composite(to))
-		return copy_members(t, p, src, dst);
-	if (btf_is_array(from) && btf_is_array(to))
-		return copy_array(t, btf_array(from), btf_array(to), src, dst);
-	if ((btf_is_int(from) || btf_is_any_enum(from)) && (btf_is_int(to) || btf_is_any_enum(to)))
-		return copy_number(src, size_of(t->from, p.from), dst, size_of(t->to, p.to));
-	return -ERANGE;
+	else if (btf_is_composite(from) && btf_is_composite(to))
+		copy_members(t, p, src, dst);
+	else if (btf_is_array(from) && btf_is_array(to))
+		copy_array(t, btf_array(from), btf_array(to), src, dst);
 }
 
 int layout_copy(const char *name, const struct layout *from, const void *src,
-		const struct layout *to, void *dst)
+		const struct layout *to, void *dst, char error[LAYOUT_ERROR_SIZE])
 {
-	struct btf *old = btf__new(from->types, (__u32)from->bytes);
-	struct btf *new = btf__new(to->types, (__u32)to->bytes);
+	struct pair p = {0};
+	struct btf *old = open_types(name, from, &p.from), *new = open_types(name, to, &p.to);
 	struct translation t = {.from = old, .to = new};
-	__s32 a = old ? btf__find_by_name_kind(old, name, BTF_KIND_STRUCT) : -EINVAL;
-	__s32 b = new ? btf__find_by_name_kind(new, name, BTF_KIND_STRUCT) : -EINVAL;
-	int r = -EINVAL;
+	int r = old && new ? check_types(&t, p, to->dropped, error) : -EINVAL;
 
-	if (a > 0 && b > 0 && size_of(old, (__u32)a) == from->size &&
-	    size_of(new, (__u32)b) == to->size)
+	if (r >= 0) {
 		t.known = calloc(btf__type_cnt(new), sizeof *t.known);
-	if (t.known)
-		r = copy(&t, (struct pair){(__u32)a, (__u32)b}, src, dst);
+		r = t.known ? 0 : -ENOMEM;
+	}
+	if (r >= 0)
+		copy(&t, p, src, dst);
+	else if (r != -ERANGE)
+		(void)snprintf(error, LAYOUT_ERROR_SIZE, "%s",
+			       r == -ENOMEM ? "out of memory" : "unreadable type information");
 	free(t.known);
 	btf__free(old);
 	btf__free(new);

@@ -3,30 +3,54 @@
 #define HF_AGENT_LAYOUT_H
 
 /*
- * A structure that another build of a program has left in memory. What it means in this build is
- * found by the names of its fields, in the type information (BTF) of both.
+ * Maps a structure that another build has left in memory to the layout of this build, by the field
+ * names in the type information (BTF) of both (docs/kernel.md, "Another build").
+ *
+ * A build may add and reorder fields, and add enum values. Every other difference is refused, even
+ * if the current values would fit: a wider integer moves sentinels such as UINT8_MAX, and a longer
+ * array reorders a ring buffer. The verdict therefore depends only on the two builds, and a check
+ * made while the old daemon runs is still valid after that daemon has exited.
  */
 
 #include "util/cleanup.h"
 
 #include <stddef.h>
 
+#define LAYOUT_ERROR_SIZE 256
+
 struct layout {
-	const void *types; /* BTF; the caller's */
-	size_t bytes;
-	size_t size; /* of the structure in memory: the types must say the same */
+	const void *types; /* BTF; owned by the caller */
+	size_t bytes;	   /* of `types` */
+	size_t size;	   /* of the structure in memory; must agree with `types` */
+	/* Schema entries of older builds that this build discards, each with all its members and
+	 * elements. NULL-terminated; may be NULL. */
+	const char *const *dropped;
 };
 
-/* Of the core of this build, without its size; made by the Makefile. */
+/* The types of `struct core` in this build, without `size` and `dropped`; see the Makefile. */
 extern const struct layout layout_of_core;
 
 /*
- * Copies `struct NAME` from `src`, as `from` describes it, to `dst`, as `to` does. `dst` is all
- * zeros before: so is afterwards what the other build did not have, and each pointer. -ERANGE: a
- * number or a list does not fit any more. -EINVAL: the types cannot be read. `dst` is of no use
- * then.
+ * Returns the schema of `struct NAME` in *ret, which the caller frees: a line "PATH: TYPE" for each
+ * scalar and array, and a line "enum TYPE.NAME: VALUE" for each enum value in the types.
+ * -EINVAL: the types are unreadable or contain a bit field. -ENOMEM.
+ */
+_must_check_ int layout_schema(const char *name, const struct layout *layout, char **ret);
+
+/*
+ * Checks that each entry of the schema `from` is unchanged in the schema `to`, or is absent there
+ * and listed in `dropped`. Lines that start with '#' are ignored. -ERANGE: `error` names the first
+ * entry for which that is not so.
+ */
+_must_check_ int layout_check(const char *from, const char *to, const char *const *dropped,
+			      char error[LAYOUT_ERROR_SIZE]);
+
+/*
+ * Copies `struct NAME` from `src`, as `from` describes it, to `dst`, as `to` describes it. `dst`
+ * must be zeroed; new fields and all pointers stay zero. Fails as layout_schema() and
+ * layout_check() do, with the reason in `error` and `dst` untouched.
  */
 _must_check_ int layout_copy(const char *name, const struct layout *from, const void *src,
-			     const struct layout *to, void *dst);
+			     const struct layout *to, void *dst, char error[LAYOUT_ERROR_SIZE]);
 
 #endif

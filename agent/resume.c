@@ -26,6 +26,15 @@
  * a core of another version. A new field must mean with 0 what was so without it. */
 #define MEANING 1
 
+/*
+ * Fields and enum values of earlier builds that a hot restart may discard, spelled as in
+ * tests/golden/core-state.txt, for example "groups[].ask.by". List one only if the core is safe
+ * without its value; a renamed field never is. Empty the list when MEANING is raised.
+ */
+static const char *const dropped[] = {
+	NULL,
+};
+
 enum life {
 	LIFE_ENDED,	/* by itself */
 	LIFE_RUNS,	/* or it was killed */
@@ -57,6 +66,7 @@ struct resume {
 	bool in_place; /* the agent's core is there */
 	bool lasts;    /* it is a file, which the next agent finds */
 	int fd;
+	char mismatch[RESUME_REASON_SIZE]; /* see read_other() */
 };
 
 /* For the handler of faults, which knows nothing else. */
@@ -88,6 +98,20 @@ uint64_t resume_form(void)
 	return hash64(HASH64_INIT, &build, offsetof(struct head, config));
 }
 
+uint64_t resume_meaning(void)
+{
+	return MEANING;
+}
+
+struct layout resume_layout(void)
+{
+	struct layout layout = layout_of_core;
+
+	layout.size = core_size();
+	layout.dropped = dropped;
+	return layout;
+}
+
 /* 0: not known. */
 static uint64_t boot_id(void)
 {
@@ -109,7 +133,7 @@ static bool too_often(const struct head *head)
 static const char other_version[] =
 	"this version of holdfastd cannot go on where the former one was";
 
-static const char *refusal(const struct head *head)
+static const char *refusal(const struct head *head, const char *mismatch)
 {
 	const struct head build = head_of_build();
 
@@ -118,7 +142,7 @@ static const char *refusal(const struct head *head)
 		return "";
 	if (head->types != build.types || head->core_size != build.core_size ||
 	    head->meaning != build.meaning || head->kernel != build.kernel)
-		return other_version;
+		return *mismatch ? mismatch : other_version;
 	if (head->life == LIFE_DEFECTIVE)
 		return "holdfastd ended because of an internal error";
 	if (head->locked)
@@ -148,28 +172,35 @@ static bool read_all(int fd, void *to, size_t n, off_t at)
 	return pread(fd, to, n, at) == (ssize_t)n;
 }
 
-/* The core of another build in the form of this one, and `head` likewise. NULL: it is of this one,
- * or cannot be read. */
-static void *read_other(int fd, struct head *head)
+/*
+ * Returns the core of another build in the layout of this one, and updates `head` to match. NULL:
+ * the core is of this build or cannot be mapped; in the latter case `mismatch` may say why.
+ */
+static void *read_other(int fd, struct head *head, char mismatch[RESUME_REASON_SIZE])
 {
 	const struct head build = head_of_build();
 	_cleanup_free_ uint8_t *former = NULL, *core = NULL;
 	struct layout types = {.bytes = head->types_size, .size = head->core_size};
-	struct layout own = layout_of_core;
+	const struct layout own = resume_layout();
+	char error[LAYOUT_ERROR_SIZE];
 
+	mismatch[0] = '\0';
 	if (head->magic != MAGIC || head->types == build.types || head->core_size > FORM_MAX ||
 	    head->types_size > FORM_MAX)
 		return NULL;
 	former = malloc(head->core_size + head->types_size);
 	core = calloc(1, build.core_size);
-	own.size = build.core_size;
 	if (!former || !core ||
 	    !read_all(fd, former, head->core_size + head->types_size, HEAD_SIZE))
 		return NULL;
 	types.types = former + head->core_size;
-	if (hash64(HASH64_INIT, types.types, types.bytes) != head->types ||
-	    layout_copy("core", &types, former, &own, core) < 0)
+	if (hash64(HASH64_INIT, types.types, types.bytes) != head->types)
 		return NULL;
+	if (layout_copy("core", &types, former, &own, core, error) < 0) {
+		(void)snprintf(mismatch, RESUME_REASON_SIZE,
+			       "this version cannot map the saved state: %s", error);
+		return NULL;
+	}
 	head->core_size = build.core_size;
 	head->types_size = build.types_size;
 	head->types = build.types;
@@ -177,11 +208,11 @@ static void *read_other(int fd, struct head *head)
 }
 
 /* Makes the memory as if this build had left it. Who dies within that leaves a damaged core. */
-static void translate(int fd)
+static void translate(int fd, char mismatch[RESUME_REASON_SIZE])
 {
 	struct head head;
 	_cleanup_free_ void *core =
-		read_all(fd, &head, sizeof head, 0) ? read_other(fd, &head) : NULL;
+		read_all(fd, &head, sizeof head, 0) ? read_other(fd, &head, mismatch) : NULL;
 	const struct head nothing = {0};
 
 	if (core && pwrite(fd, &nothing, sizeof nothing, 0) == sizeof nothing &&
@@ -216,7 +247,7 @@ static int map_file(struct resume *resume, int file)
 
 	if (fd < 0)
 		return fd;
-	translate(fd);
+	translate(fd, resume->mismatch);
 	/* all of it now: a page that cannot be had later would kill the agent */
 	r = posix_fallocate(fd, 0, (off_t)size);
 	if (r > 0)
@@ -303,7 +334,7 @@ static const char *core_refusal(int r)
 const char *resume_begin(struct resume *resume, const struct core_config *config,
 			 const struct durable_state *state, struct resume_lease *ret)
 {
-	const char *refused = refusal(resume->head);
+	const char *refused = refusal(resume->head, resume->mismatch);
 	struct core_self_info self;
 	int r;
 
@@ -426,37 +457,40 @@ static bool was_killed(void)
 }
 
 /* Reads the head as resume_open() would find it. */
-static bool look(int fd, struct head *ret)
+static bool look(int fd, struct head *ret, char mismatch[RESUME_REASON_SIZE])
 {
 	if (!read_all(fd, ret, sizeof *ret, 0))
 		return false;
-	free(read_other(fd, ret));
+	free(read_other(fd, ret, mismatch));
 	return true;
 }
 
 bool resume_is_due(const char *run_directory)
 {
 	_cleanup_close_ int fd = open_file(run_directory, O_RDONLY);
+	char mismatch[RESUME_REASON_SIZE];
 	struct head head;
 
-	return was_killed() && fd >= 0 && look(fd, &head) && !refusal(&head);
+	return was_killed() && fd >= 0 && look(fd, &head, mismatch) && !refusal(&head, mismatch);
 }
 
 bool resume_has_text(const char *run_directory, const char *text)
 {
 	_cleanup_close_ int fd = open_file(run_directory, O_RDONLY);
+	char mismatch[RESUME_REASON_SIZE];
 	struct head head;
 
-	return fd >= 0 && look(fd, &head) && !refusal(&head) && head.text &&
+	return fd >= 0 && look(fd, &head, mismatch) && !refusal(&head, mismatch) && head.text &&
 	       head.text == text_hash(text);
 }
 
 const char *resume_look(const char *run_directory, struct resume_left *ret)
 {
 	_cleanup_close_ int fd = open_file(run_directory, O_RDONLY);
+	char mismatch[RESUME_REASON_SIZE];
 	struct head head;
 
-	if (fd < 0 || !look(fd, &head))
+	if (fd < 0 || !look(fd, &head, mismatch))
 		return "";
 	if (head.magic != MAGIC && head.magic >> 8 == MAGIC >> 8) {
 		*ret = (struct resume_left){0}; /* nobody knows where its numbers are */
@@ -467,5 +501,6 @@ const char *resume_look(const char *run_directory, struct resume_left *ret)
 				    .config = head.config,
 				    .successors = head.next,
 				    .stopped = head.stopped == RESUME_STOPPED};
-	return refusal(&head);
+	memcpy(ret->mismatch, mismatch, strlen(mismatch) + 1);
+	return refusal(&head, ret->mismatch);
 }

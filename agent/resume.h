@@ -8,6 +8,7 @@
  * cold. The next one may be of another build: layout.h.
  */
 
+#include "agent/layout.h"
 #include "include/core.h"
 
 #include <stdbool.h>
@@ -16,6 +17,8 @@
 struct resume;
 
 #define RESUME_FILE "memory" /* in the run directory */
+
+#define RESUME_REASON_SIZE (LAYOUT_ERROR_SIZE + 64)
 
 /* Maps the file, and makes it if there is none. Where that fails there is a warning, and the core
  * is in memory that ends with this agent. NULL: not even that can be had. */
@@ -77,12 +80,17 @@ bool resume_has_text(const char *run_directory, const char *text);
 
 /* A hash of all by which a build decides whether it can go on with the memory of another one. */
 uint64_t resume_form(void);
+/* The version of the state. A daemon never resumes from a state of another version. */
+uint64_t resume_meaning(void);
+/* The complete layout of `struct core` in this build. Its pointers refer to static data. */
+struct layout resume_layout(void);
 
 struct resume_left {
 	pid_t pid;	     /* of the agent that runs */
 	uint64_t config;     /* hash of what is in force there */
 	uint32_t successors; /* that went on here */
 	bool stopped;	     /* the node's service, by an order: nothing runs that could suffer */
+	char mismatch[RESUME_REASON_SIZE]; /* storage for the result of resume_look() */
 };
 /* NULL: an agent of this build could go on where that one is. Else why not; "": none runs. */
 _must_check_ const char *resume_look(const char *run_directory, struct resume_left *ret);

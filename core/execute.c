@@ -9,8 +9,6 @@
  */
 #include "core/internal.h"
 
-enum cancel { CANCEL_HEARD, CANCEL_GONE, CANCEL_PROVEN, CANCEL_SUSPENDED };
-
 /*
  * Rule X10: by how much the others come before us, who may shoot back. Whoever could serve nothing
  * that is wanted comes last: it would switch off the one that could.

@@ -247,12 +247,14 @@ struct final_origin {
 	uint16_t group, resource, monitor;
 };
 
+enum cancel { CANCEL_HEARD, CANCEL_GONE, CANCEL_PROVEN, CANCEL_SUSPENDED };
+
 /* Of this node as executor, for one target (docs/fencing.md). */
 struct fence_job {
 	uint8_t state; /* enum fence_state */
 	uint8_t level, tries;
 	bool cancelled; /* the try was cancelled; its answer still comes */
-	uint8_t why;	/* it was cancelled (enum cancel in execute.c) */
+	uint8_t why;	/* it was cancelled (enum cancel) */
 	uint8_t on_level;
 	uint32_t operation;    /* while RUNNING */
 	uint32_t on_operation; /* switches it on again; 0: none */

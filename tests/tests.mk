@@ -40,6 +40,9 @@ check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
 	$(needs) check
 	$(call pytest,-n $(JOBS) -m "not root and not netns" tests/unit tests/stories tests/golden)
 
+state-schema: $(B)/test/test_layout ## record additions to the core state in tests/golden/core-state.txt
+	$(Q)GOLDEN_UPDATE=1 $< '*recorded_schema'
+
 check-sim: $(B)/bin/holdfast-sim ## cluster simulation and its mutants
 	$(needs) check
 	$(call pytest,-n auto tests/sim)
@@ -228,5 +231,6 @@ check-slow: ## the tests that check-all adds to check; run it after check
 	$(call check_suite,not slow)
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
+.PHONY: state-schema
 .PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch
 .SECONDARY:

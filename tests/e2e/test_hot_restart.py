@@ -2,6 +2,7 @@
 """Agents that are killed, and those that come after them (docs/kernel.md, K16)."""
 import os
 import signal
+import struct
 import time
 
 import pytest
@@ -14,6 +15,7 @@ from test_kernel import cluster, heir_answers, nothing_lost, ready
 pytestmark = pytest.mark.root
 
 RESTART = 2  # seconds until the service manager starts the next one
+CORE_AT = 4096  # offset of the core in the file `memory`: MANAGER_CORE_AT
 
 
 def resumed(c, node):
@@ -285,3 +287,33 @@ def test_hot_restart(use_cluster):
     c.cli(owner, 'group', 'move', 'web', other(c, owner), '--wait')
     c.wait('one owner', lambda: c.holders() == [other(c, owner)])
     report(f'no reply lost, longest silence {silence:.0f} ms, no view changed')
+
+
+def rename_saved_field(c, node, old, new):
+    """Makes the saved state look as if the running build had another name for a field."""
+    with open(f'{c.dir}/{node}/run/memory', 'r+b') as f:
+        core_size, types_size = struct.unpack('QQ', os.pread(f.fileno(), 16, 24))  # struct head
+        f.seek(CORE_AT + core_size)
+        types = f.read(types_size)
+        check(types.count(b'\0' + old + b'\0') == 1, f'the core has no field {old}')
+        types = types.replace(b'\0' + old + b'\0', b'\0' + new + b'\0')
+        fnv1a = 0xcbf29ce484222325
+        for byte in types:
+            fnv1a = (fnv1a ^ byte) * 0x100000001b3 % 2**64
+        os.pwrite(f.fileno(), types, CORE_AT + core_size)
+        os.pwrite(f.fileno(), struct.pack('Q', fnv1a), 40)
+
+
+def test_unmappable_state(use_cluster):
+    """A renamed lease timer: the upgrade is refused, and a restart after a kill is a cold one."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    since, reason = w.now(), 'cannot map the saved state: quorum_limit.us no longer exists'
+    rename_saved_field(c, owner, b'quorum_until', b'quorum_limit')
+    order = c.run_in(owner, f'{lib.BIN}/holdfastd', '--hand-over', '--config',
+                     f'{c.dir}/{owner}/conf', check=False)
+    check(order.returncode == 75 and reason in order.stderr, f'{order}')
+    check(c.agents[owner].poll() is None and c.holders() == [owner], 'the old daemon has ended')
+    nothing_lost(c, w, since)
+    c.kill_agent(owner)
+    starts_cold(c, w, owner, reason)

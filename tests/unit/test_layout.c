@@ -2,157 +2,236 @@
 /* What another build has left in memory, found by the names of its fields. */
 
 #include "agent/layout.h"
+#include "agent/resume.h"
 #include "include/core.h"
 #include "tests/unit/test.h"
+#include "util/file.h"
 
 #include <bpf/btf.h>
 #include <errno.h>
+#include <inttypes.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
-struct old_part {
+#define SCHEMA_FILE "tests/golden/core-state.txt"
+
+/* One way in which a build differs from the first one. */
+enum change {
+	UNCHANGED,
+	EXTENDED, /* fields and an enum value are added, and fields are reordered */
+	RENAMED,
+	WIDER,
+	NARROWER,
+	SIGNED,
+	LONGER,
+	SHORTER,
+	NOT_AN_ARRAY,
+	RENUMBERED,
+	MOVED_IN_UNION,
+	BIT_FIELD,
+};
+
+struct part {
 	uint8_t a;
 	uint32_t b;
 };
-struct old {
-	struct old_part parts[3];
-	uint16_t number;
-	char name[4];
+struct first {
+	struct part parts[3];
+	uint16_t timer;
+	union {
+		uint32_t whole;
+		struct {
+			uint8_t low, high;
+		} half;
+	} u;
 	void *pointer;
-	uint8_t gone;
 };
 
-struct new_part {
-	uint64_t b; /* before `a`, and wider */
-	uint8_t fresh, a;
+struct extended_part {
+	uint32_t b;
+	uint8_t added, a;
+	uint32_t more;
 };
-struct new
-{
-	char name[8];
-	struct { /* without a name */
-		uint8_t number;
-		uint32_t added;
+struct extended {
+	void *pointer;
+	uint32_t u;
+	struct {
+		uint16_t timer, added;
 	};
-	void *pointer;
-	struct new_part parts[2];
+	struct extended_part parts[3];
 };
+_Static_assert(sizeof(struct extended) >= sizeof(struct first), "a buffer for both");
 
-struct made {
+struct types {
 	struct btf *btf;
-	int byte, number, word, dword, character, pointer, part;
+	int u8, u16, s16, u32, pointer, in_union;
 };
 
-static int array(const struct made *m, int element, unsigned int n)
+static void field(const struct types *t, const char *name, int type, size_t offset)
 {
-	return btf__add_array(m->btf, m->dword, element, n);
+	assert_int_equal(btf__add_field(t->btf, name, type, (__u32)offset * 8, 0), 0);
 }
 
-static void field(const struct made *m, const char *name, int type, size_t offset)
+static struct types common_types(enum change change)
 {
-	assert_int_equal(btf__add_field(m->btf, name, type, (__u32)offset * 8, 0), 0);
+	struct types t = {.btf = btf__new_empty()};
+	int half;
+
+	assert_non_null(t.btf);
+	t.u8 = btf__add_typedef(t.btf, "uint8_t", btf__add_int(t.btf, "byte", 1, 0));
+	t.u16 = btf__add_int(t.btf, "unsigned short", 2, 0);
+	t.s16 = btf__add_int(t.btf, "short", 2, BTF_INT_SIGNED);
+	t.u32 = btf__add_int(t.btf, "unsigned int", 4, 0);
+	t.pointer = btf__add_ptr(t.btf, 0);
+	assert_true(btf__add_enum(t.btf, "mode", 4) > 0);
+	assert_int_equal(btf__add_enum_value(t.btf, "MODE_OFF", 0), 0);
+	assert_int_equal(btf__add_enum_value(t.btf, "MODE_ON", change == RENUMBERED ? 2 : 1), 0);
+	if (change == EXTENDED)
+		assert_int_equal(btf__add_enum_value(t.btf, "MODE_NEW", 2), 0);
+	assert_int_equal(btf__add_enum_value(t.btf, "MODE_COUNT_", change == EXTENDED ? 3 : 2), 0);
+	half = btf__add_struct(t.btf, NULL, 2);
+	field(&t, "low", t.u8, change == MOVED_IN_UNION);
+	field(&t, "high", t.u8, change != MOVED_IN_UNION);
+	t.in_union = btf__add_union(t.btf, NULL, 4);
+	field(&t, "whole", t.u32, 0);
+	field(&t, "half", half, 0);
+	return t;
 }
 
-static struct made begin(void)
+static struct btf *extended_types(void)
 {
-	struct made m = {.btf = btf__new_empty()};
+	struct types t = common_types(EXTENDED);
+	int part = btf__add_struct(t.btf, "part", sizeof(struct extended_part)), parts, anonymous;
 
-	assert_non_null(m.btf);
-	m.byte = btf__add_int(m.btf, "byte", 1, 0);
-	m.number = btf__add_int(m.btf, "short", 2, 0);
-	m.dword = btf__add_int(m.btf, "int", 4, 0);
-	m.word = btf__add_int(m.btf, "long", 8, 0);
-	m.character = btf__add_typedef(m.btf, "letter", btf__add_const(m.btf, m.byte));
-	m.pointer = btf__add_ptr(m.btf, 0);
-	return m;
+	field(&t, "b", t.u32, offsetof(struct extended_part, b));
+	field(&t, "added", t.u8, offsetof(struct extended_part, added));
+	field(&t, "a", t.u8, offsetof(struct extended_part, a));
+	field(&t, "more", t.u32, offsetof(struct extended_part, more));
+	parts = btf__add_array(t.btf, t.u32, part, 3);
+	anonymous = btf__add_struct(t.btf, NULL, 4);
+	field(&t, "timer", t.u16, 0);
+	field(&t, "added", t.u16, 2);
+	assert_true(btf__add_struct(t.btf, "state", sizeof(struct extended)) > 0);
+	field(&t, "pointer", t.pointer, offsetof(struct extended, pointer));
+	field(&t, "u", t.in_union, offsetof(struct extended, u));
+	field(&t, NULL, anonymous, offsetof(struct extended, timer));
+	field(&t, "parts", parts, offsetof(struct extended, parts));
+	return t.btf;
 }
 
-static struct made old_types(void)
+static struct btf *first_types(enum change change)
 {
-	struct made m = begin();
-	int parts, name;
+	struct types t = common_types(change);
+	int part = btf__add_struct(t.btf, "part", sizeof(struct part)), parts;
+	int timer = change == WIDER	 ? t.u32
+		    : change == NARROWER ? t.u8
+		    : change == SIGNED	 ? t.s16
+					 : t.u16;
 
-	m.part = btf__add_struct(m.btf, "part", sizeof(struct old_part));
-	field(&m, "a", m.byte, offsetof(struct old_part, a));
-	field(&m, "b", m.dword, offsetof(struct old_part, b));
-	parts = array(&m, m.part, 3);
-	name = array(&m, m.character, sizeof((struct old *)NULL)->name);
-	assert_true(btf__add_struct(m.btf, "whole", sizeof(struct old)) > 0);
-	field(&m, "parts", parts, offsetof(struct old, parts));
-	field(&m, "number", m.number, offsetof(struct old, number));
-	field(&m, "name", name, offsetof(struct old, name));
-	field(&m, "pointer", m.pointer, offsetof(struct old, pointer));
-	field(&m, "gone", m.byte, offsetof(struct old, gone));
-	return m;
+	field(&t, "a", t.u8, offsetof(struct part, a));
+	field(&t, "b", t.u32, offsetof(struct part, b));
+	parts = btf__add_array(t.btf, t.u32, part, 3U + (change == LONGER) - (change == SHORTER));
+	assert_true(btf__add_struct(t.btf, "state", sizeof(struct first)) > 0);
+	field(&t, "parts", change == NOT_AN_ARRAY ? t.u32 : parts, offsetof(struct first, parts));
+	assert_int_equal(btf__add_field(t.btf, change == RENAMED ? "expiry" : "timer", timer,
+					offsetof(struct first, timer) * 8, change == BIT_FIELD),
+			 0);
+	field(&t, "u", t.in_union, offsetof(struct first, u));
+	field(&t, "pointer", t.pointer, offsetof(struct first, pointer));
+	return t.btf;
 }
 
-static struct made new_types(void)
+static char error[LAYOUT_ERROR_SIZE];
+
+/* `dst` has room for a struct extended. */
+static int migrate(enum change from, const void *src, enum change to, void *dst,
+		   const char *const *dropped)
 {
-	struct made m = begin();
-	int parts, name, within;
-
-	m.part = btf__add_struct(m.btf, "part", sizeof(struct new_part));
-	field(&m, "b", m.word, offsetof(struct new_part, b));
-	field(&m, "fresh", m.byte, offsetof(struct new_part, fresh));
-	field(&m, "a", m.byte, offsetof(struct new_part, a));
-	parts = array(&m, m.part, 2);
-	name = array(&m, m.character, sizeof((struct new *)NULL)->name);
-	within = btf__add_struct(m.btf, NULL, 8);
-	field(&m, "number", m.byte, 0);
-	field(&m, "added", m.dword, 4);
-	assert_true(btf__add_struct(m.btf, "whole", sizeof(struct new)) > 0);
-	field(&m, "name", name, offsetof(struct new, name));
-	field(&m, NULL, within, offsetof(struct new, number));
-	field(&m, "pointer", m.pointer, offsetof(struct new, pointer));
-	field(&m, "parts", parts, offsetof(struct new, parts));
-	return m;
-}
-
-static struct layout layout_of(const struct made *m, size_t size)
-{
-	__u32 n;
-	const void *types = btf__raw_data(m->btf, &n);
-
-	return (struct layout){types, n, size};
-}
-
-static const struct old left = {
-	.parts = {{1, 2}, {3, UINT32_MAX}}, .number = 200, .name = "abc", .gone = 1};
-
-static int translate(const struct old *from, struct new *to)
-{
-	struct made a = old_types(), b = new_types();
-	const struct layout old = layout_of(&a, sizeof *from), new = layout_of(&b, sizeof *to);
+	const enum change changes[] = {from, to};
+	struct layout layouts[2];
+	struct btf *btf[2];
 	int r;
 
-	memset(to, 0, sizeof *to);
-	r = layout_copy("whole", &old, from, &new, to);
-	btf__free(a.btf);
-	btf__free(b.btf);
+	for (int i = 0; i < 2; i++) {
+		bool extended = changes[i] == EXTENDED;
+		__u32 n;
+
+		btf[i] = extended ? extended_types() : first_types(changes[i]);
+		layouts[i] = (struct layout){
+			.types = btf__raw_data(btf[i], &n),
+			.size = extended ? sizeof(struct extended) : sizeof(struct first),
+			.dropped = dropped,
+		};
+		layouts[i].bytes = n;
+	}
+	memset(dst, 0, sizeof(struct extended));
+	r = layout_copy("state", &layouts[0], src, &layouts[1], dst, error);
+	btf__free(btf[0]);
+	btf__free(btf[1]);
 	return r;
 }
 
-TEST(by_name)
+TEST(added_and_reordered_fields)
 {
-	struct old from = left;
-	struct new to;
+	struct first from = {.parts = {{1, 2}, {3, UINT32_MAX}}, .timer = 200, .u.whole = 77777};
+	struct extended to;
 
 	from.pointer = &from;
-	assert_int_equal(translate(&from, &to), 0);
-	assert_string_equal(to.name, "abc");
-	assert_true(to.number == 200 && to.added == 0 && !to.pointer);
-	assert_true(to.parts[0].a == 1 && to.parts[0].b == 2 && to.parts[0].fresh == 0);
-	assert_true(to.parts[1].a == 3 && to.parts[1].b == UINT32_MAX);
+	assert_int_equal(migrate(UNCHANGED, &from, EXTENDED, &to, NULL), 0);
+	assert_true(to.timer == 200 && to.added == 0 && to.u == 77777 && !to.pointer);
+	assert_true(to.parts[0].a == 1 && to.parts[0].b == 2 && to.parts[0].added == 0);
+	assert_true(to.parts[1].a == 3 && to.parts[1].b == UINT32_MAX && to.parts[1].more == 0);
 }
 
-TEST(too_large)
+/* All values are 0 and would fit: the verdict must not depend on them. */
+TEST(every_other_change_is_refused)
 {
-	struct old number = left, list = left;
-	struct new to;
+	static const struct {
+		enum change from, to;
+		const char *error;
+	} cases[] = {
+		{UNCHANGED, RENAMED, "timer no longer exists"},
+		{UNCHANGED, WIDER, "timer changed from uint16 to uint32"},
+		{UNCHANGED, NARROWER, "timer changed from uint16 to uint8"},
+		{UNCHANGED, SIGNED, "timer changed from uint16 to int16"},
+		{UNCHANGED, LONGER, "parts changed from array of 3 to array of 4"},
+		{UNCHANGED, SHORTER, "parts changed from array of 3 to array of 2"},
+		{UNCHANGED, NOT_AN_ARRAY, "parts changed from array of 3 to uint32"},
+		{UNCHANGED, RENUMBERED, "enum mode.MODE_ON changed from 1 to 2"},
+		{UNCHANGED, MOVED_IN_UNION,
+		 "u.half.low changed from uint8 at union offset 0 to uint8 at union offset 1"},
+		{EXTENDED, UNCHANGED, "added no longer exists"}, /* a downgrade */
+	};
+	const struct extended from = {0};
+	struct extended to;
 
-	number.number = 256;
-	assert_int_equal(translate(&number, &to), -ERANGE);
-	list.parts[2].b = 1;
-	assert_int_equal(translate(&list, &to), -ERANGE);
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		assert_int_equal(migrate(cases[i].from, &from, cases[i].to, &to, NULL), -ERANGE);
+		assert_string_equal(error, cases[i].error);
+	}
+	assert_int_equal(migrate(UNCHANGED, &from, BIT_FIELD, &to, NULL), -EINVAL);
+}
+
+TEST(dropped_entries)
+{
+	const char *dropped[] = {"added", "parts[].added", "parts[].more", NULL, NULL};
+	const struct extended from = {.timer = 5, .added = 6, .parts[2] = {.a = 7, .more = 8}};
+	union {
+		struct first state;
+		struct extended space;
+	} to;
+
+	assert_int_equal(migrate(EXTENDED, &from, UNCHANGED, &to, dropped), -ERANGE);
+	assert_string_equal(error, "enum mode.MODE_NEW no longer exists");
+	dropped[3] = "enum mode.MODE_NEW";
+	assert_int_equal(migrate(EXTENDED, &from, UNCHANGED, &to, dropped), 0);
+	assert_true(to.state.timer == 5 && to.state.parts[2].a == 7);
+
+	dropped[0] = "lease";
+	assert_int_equal(layout_check("lease.us: uint64\nlease[]: bool\n", "", dropped, error), 0);
+	assert_int_equal(layout_check("lease_until: uint64\n", "", dropped, error), -ERANGE);
+	assert_int_equal(layout_check("lease: uint64\n", "lease: bool\n", dropped, error), -ERANGE);
 }
 
 /* Each byte of it is reached, but for pointers. */
@@ -166,9 +245,9 @@ TEST(core)
 	for (size_t i = 0; i < core_size(); i++)
 		from[i] = (uint8_t)(i % 255 + 1);
 	core.size = core_size() + 1;
-	assert_int_equal(layout_copy("core", &core, from, &core, to), -EINVAL);
+	assert_int_equal(layout_copy("core", &core, from, &core, to, error), -EINVAL);
 	core.size = core_size();
-	assert_int_equal(layout_copy("core", &core, from, &core, to), 0);
+	assert_int_equal(layout_copy("core", &core, from, &core, to, error), 0);
 	for (size_t i = 0; i < core_size(); i++)
 		differ += from[i] != to[i];
 	assert_in_range(differ, sizeof(void *), 256); /* and holes beside them */
@@ -178,11 +257,47 @@ TEST(core)
 
 TEST(damaged)
 {
-	const struct layout none = {"nothing", 7, 0};
-	struct old from = left;
-	struct new to = {0};
+	const struct layout none = {.types = "nothing", .bytes = 7}, core = resume_layout();
+	uint8_t from = 0, to = 0;
 
-	assert_int_equal(layout_copy("core", &none, &from, &layout_of_core, &to), -EINVAL);
-	assert_int_equal(layout_copy("none", &layout_of_core, &from, &layout_of_core, &to),
-			 -EINVAL);
+	assert_int_equal(layout_copy("core", &none, &from, &core, &to, error), -EINVAL);
+	assert_int_equal(layout_copy("none", &core, &from, &core, &to, error), -EINVAL);
+	assert_string_equal(error, "unreadable type information");
+}
+
+static void write_schema(const char *version, const char *schema)
+{
+	FILE *file = fopen(SCHEMA_FILE, "we");
+
+	assert_non_null(file);
+	(void)fprintf(file,
+		      "# SPDX-License-Identifier: GPL-3.0-or-later\n"
+		      "# The state that a hot restart carries. Written by `make state-schema`.\n"
+		      "%s%s",
+		      version, schema);
+	assert_int_equal(fclose(file), 0);
+}
+
+/* GOLDEN_UPDATE records additions. It cannot hide an incompatible change. */
+TEST(recorded_schema)
+{
+	const struct layout core = resume_layout();
+	_cleanup_free_ char *recorded = NULL, *schema = NULL;
+	char version[40];
+	size_t n;
+
+	(void)snprintf(version, sizeof version, "# MEANING %" PRIu64 "\n", resume_meaning());
+	assert_int_equal(layout_schema("core", &core, &schema), 0);
+	assert_non_null(strstr(schema, "\nenum group_state.GROUP_ONLINE: "));
+	assert_int_equal(file_load(SCHEMA_FILE, 1 << 20, &recorded, &n, NULL), 0);
+	if (strstr(recorded, version) && layout_check(recorded, schema, core.dropped, error) < 0)
+		fail_msg("The core state changed incompatibly: %s. Every hot restart into this "
+			 "build would be refused. Undo the change (append new enum values), or, in "
+			 "agent/resume.c, list a removed entry in dropped[] or raise MEANING. Then "
+			 "run: make state-schema",
+			 error);
+	if (getenv("GOLDEN_UPDATE"))
+		write_schema(version, schema);
+	else if (!strstr(recorded, version) || layout_check(schema, recorded, NULL, error) < 0)
+		fail_msg(SCHEMA_FILE " lacks additions to the core state. Run: make state-schema");
 }
