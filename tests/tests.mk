@@ -128,6 +128,10 @@ bench-postgres: $(PROGRAMS) $(B)/test/fence_pdu ## a PostgreSQL pair beside Patr
 soak: $(PROGRAMS) ## endurance of real agents: make soak [MINUTES=10] [FLAPS=200]
 	$(needs) check
 	$(Q)BUILD=$(B) MINUTES=$(MINUTES) FLAPS=$(FLAPS) tests/e2e/soak
+soak-faults: $(PROGRAMS) $(B)/test/fence_pdu ## random faults, lying devices and maintenance on pairs and three nodes (root): make soak-faults [ROUNDS=500] [SEED=0] [CLUSTERS=10] [REPLAY=SEED]
+	$(needs) check
+	$(Q)BUILD=$(B) tests/soak/run --rounds $(or $(ROUNDS),500) --seed $(or $(SEED),0) --jobs $(or $(CLUSTERS),10) $(if $(REPLAY),--replay $(REPLAY))
+.PHONY: soak-faults
 DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel $(if $(filter 1,$(KEEP)),holdfast-rest holdfast-tool))
 demo: ##! a cluster on this machine loses a node, and its service moves; KEEP=1 leaves it running for you to use
 	$(needs) demo
