@@ -14,6 +14,7 @@
 #include "agent/machine/kernel.h"
 #include "include/resource.h"
 #include "include/monitor.h"
+#include "agent/machine/network.h"
 #include "agent/machine/obstacle.h"
 #include "agent/machine/ports.h"
 #include "agent/queue.h"
@@ -63,6 +64,7 @@ struct agent {
 	struct stages stages;
 	struct roles roles;
 	struct obstacles obstacles;
+	struct network network;
 	struct resources *resources;
 	struct own_watchdog watchdog;
 	struct power power;

@@ -61,6 +61,7 @@ static const struct core_event tick = {.type = CORE_EVENT_TICK};
 static void record(struct host *host, const struct event *event)
 {
 	record_add(&agent_of(host)->records, event);
+	network_note_event(&agent_of(host)->network, event);
 }
 
 static void post(struct host *host, const struct core_event *event)
@@ -166,9 +167,6 @@ static void note_event(struct agent *agent, const struct event *event)
 		agent->peers_changed = true;
 	if (event->id >= EVENT_RESOURCE_STARTING && event->id <= EVENT_RESOURCE_LOST)
 		agent->resources_changed = true;
-	/* both nodes may have served, each its side: the other's clients come back at once (A8) */
-	if (event->id == EVENT_NODE_HEARD && config_has_arbiter(agent->host.config))
-		net_announce(agent->net, clock_boot());
 	if (event->id == EVENT_LINK_UP || event->id == EVENT_LINK_DOWN)
 		volumes_links_changed(agent->volumes, clock_boot());
 	if (event->id == EVENT_LEASE_VALID)
@@ -183,7 +181,7 @@ static void note_event(struct agent *agent, const struct event *event)
 	if (event->id == EVENT_AGENT_STARTED)
 		record_life(&agent->records, event->arg[0]);
 	agent->roles.due = true;
-	record_add(&agent->records, event);
+	record(&agent->host, event);
 }
 
 /* Asks the peers' kernels, which answer also where an agent hangs. */
@@ -533,6 +531,7 @@ static void serve_net(struct agent *agent)
 	net_dispatch(agent->net, clock_boot());
 	step_add_addresses(agent); /* those that nobody else has */
 	resources_dispatch(agent->resources);
+	network_report_gateways(&agent->network);
 }
 
 static void serve_kernel(struct agent *agent)

@@ -136,6 +136,8 @@ static int open_net(struct agent *agent)
 	agent->apply->net = agent->net;
 	if (r < 0)
 		log_err("cannot open netlink for floating IPs: %s", strerror(-r));
+	else
+		network_init(&agent->network, &agent->host, agent->net, &agent->kernel);
 	return r;
 }
 

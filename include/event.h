@@ -51,6 +51,9 @@ enum event_id {
 	EVENT_DISK_ORDER = 149,	     /* this node was told so */
 	EVENT_DISK_OTHER = 150,	     /* a node has another quorum disk than this one */
 	EVENT_DISK_OLDER = 151,	     /* the quorum disk has lost what was written to it */
+	/* 17x: the network of this node (docs/networks.md) */
+	EVENT_FIPS_REANNOUNCED = 170,
+	EVENT_GATEWAY_RECOVERED = 171,
 	/* 2xx: nodes and heartbeats */
 	EVENT_NODE_HEARD = 200,
 	EVENT_NODE_SILENT = 201, /* declared failed: evidence is the last beat */

@@ -119,6 +119,10 @@ struct net_guarded {
 /* Called before each time that floating IPs are added, with all of them. */
 typedef void net_guard_fn(struct net_guarded *list, size_t n, void *userdata);
 void net_set_guard(struct net *net, net_guard_fn *guard, void *userdata);
+/* Called before announcements are sent; they are dropped unless it returns true. Without this
+ * callback they are always sent. */
+typedef bool net_lease_fn(void *userdata);
+void net_set_lease_check(struct net *net, net_lease_fn *has_lease, void *userdata);
 
 /* An epoll descriptor, readable when net_dispatch() has work. Owned by `net`. */
 int net_fd(const struct net *net);
@@ -229,8 +233,27 @@ const char *net_fip_lacks_route(const struct net *net, uint16_t fip);
  * there. */
 _must_check_ int net_fip_stop(struct net *net, uint16_t fip);
 
-/* Announces all that is held anew: another host may have had it as well, where we were not seen. */
-void net_announce(struct net *net, ha_time now);
+/*
+ * Begins a new series of announcements for all addresses, because clients may have missed the
+ * previous one. No NET_EVENT_ANNOUNCED follows. Returns the number of addresses, not counting those
+ * whose series has only just begun.
+ */
+size_t net_announce(struct net *net, ha_time now);
+
+/*
+ * With each series of announcements, the default gateway of the interface is probed until it
+ * answers. A late answer shows that the announcements were lost, and begins a new series.
+ */
+#define NET_GATEWAYS_MAX 16 /* pairs of interface and address family that are probed at a time */
+struct net_gateway {
+	char address[INET6_ADDRSTRLEN];
+	char interface[16];
+	uint64_t silent_us; /* since the first unanswered probe */
+};
+/* Finds a gateway that has not answered for at least two seconds. Returns false if none. */
+bool net_find_silent_gateway(const struct net *net, ha_time now, struct net_gateway *ret);
+/* Returns each late answer once; false if there is none. */
+bool net_take_recovered_gateway(struct net *net, struct net_gateway *ret);
 
 /*
  * All that is held may still be held: those with a lifetime get it anew, once a third of it has

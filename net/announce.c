@@ -3,18 +3,40 @@
 #include "net/internal.h"
 
 #include <errno.h>
+#include <linux/neighbour.h>
 #include <stdio.h>
 
-/* Waits after the first, second, ... announcement; then config.refresh_s. A lost or throttled
- * first one is the usual reason why clients keep talking to the old node. */
-static const uint64_t announce_gap_us[] = {
-	50 * USEC_PER_MSEC,
-	150 * USEC_PER_MSEC,
-	800 * USEC_PER_MSEC,
-	2000 * USEC_PER_MSEC,
+/*
+ * Milliseconds between the announcements of one series (docs/networks.md); config.refresh_s applies
+ * afterwards. The short intervals cover a lost or throttled packet. The first minute covers a switch
+ * port that has a carrier but does not forward yet, which lasts up to 50 s with spanning tree.
+ */
+/* clang-format off */
+static const uint16_t series_ms[] = {
+	50, 150, 800,
+	2000, 2000, 2000, 2000, 2000, 2000, 2000, 2000,
+	2000, 2000, 2000, 2000, 2000, 2000, 2000, 2000,
+	4000, 4000, 4000, 4000, 4000,
+	8000, 16000, 32000,
 };
-#define ANNOUNCE_GAPS	  (sizeof(announce_gap_us) / sizeof(announce_gap_us[0]))
-#define ANNOUNCE_RETRY_US USEC_PER_SEC /* after the last gap, while none could be sent */
+/* clang-format on */
+#define SERIES_STEPS	  (sizeof(series_ms) / sizeof(series_ms[0]))
+#define EARLY_STEPS	  5	       /* up to 3 s */
+#define ANNOUNCE_RETRY_US USEC_PER_SEC /* after the series, while none could be sent */
+
+/* One rate limit for all addresses: 500 packets a second, after a burst that is large enough to
+ * announce each address once. The first announcement of a newly added address is exempt. */
+#define PACKET_US 2000ULL
+#define BURST_US  (PACKET_US * 2 * NET_FIPS_MAX)
+
+/* Unicast copies in one round, shared by all addresses. Each address gets the minimum. */
+#define UNICAST_MAX 32
+#define UNICAST_MIN 2
+#define LETTERS_MAX (3 + UNICAST_MAX)
+
+/* How long a copy of the kernel's neighbour table is used, early and later in a series. */
+#define NEIGHBOURS_EARLY_US (500 * USEC_PER_MSEC)
+#define NEIGHBOURS_LATER_US (10 * USEC_PER_SEC)
 
 static const uint8_t mac_broadcast[NET_MAC_SIZE] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 static const uint8_t mac_all_nodes[NET_MAC_SIZE] = {0x33, 0x33, 0x00, 0x00, 0x00, 0x01};
@@ -64,6 +86,8 @@ int announce_send(struct net *net, const struct fip *f, const struct net_link *l
 	struct sock_letter letters[2] = {0};
 	size_t n = write_letters(net, f, link, letters);
 
+	if (!net_has_lease(net))
+		return -ENOLINK;
 	sock_send_all(sock_of(net, f), letters, n);
 	return letters[0].sent || letters[1].sent ? 0 : -EAGAIN;
 }
@@ -73,7 +97,8 @@ static void flush(struct net *net, struct sock *s)
 {
 	char ip[NET_IP_STRLEN];
 
-	sock_send_all(s, s->letters, s->n_letters);
+	if (s->n_letters > 0 && net_has_lease(net))
+		sock_send_all(s, s->letters, s->n_letters);
 	for (size_t i = 0; i < s->n_letters; i++) {
 		struct fip *f = &net->fips[s->letters[i].fip];
 
@@ -92,27 +117,224 @@ void announce_flush(struct net *net)
 	flush(net, &net->nd);
 }
 
-/* Of many addresses that start together each is told in one form before any is in the other. */
-static void announce_next(struct net *net, struct fip *f, const struct net_link *link)
+/* ---- neighbours that a broadcast announcement does not reach ---- */
+
+static size_t count_held(const struct net *net, int link)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < net->fips_used; i++)
+		n += net->fips[i].state == FIP_HELD && net->fips[i].address.link == link;
+	return n;
+}
+
+static int collect_neighbour(const struct nlmsghdr *message, void *arg)
+{
+	struct net *net = arg;
+	struct sockaddr_storage address;
+	struct neighbour found;
+
+	if (!message)
+		net->n_neighbours = 0;
+	if (!message || net->n_neighbours == NEIGHBOURS_MAX ||
+	    netlink_parse_neighbour(message, &address, found.mac) < 0 || found.mac[0] & 1)
+		return 0;
+	found.link = ((const struct ndmsg *)NLMSG_DATA(message))->ndm_ifindex;
+	for (size_t i = 0; i < net->n_neighbours; i++)
+		if (net->neighbours[i].link == found.link &&
+		    memcmp(net->neighbours[i].mac, found.mac, NET_MAC_SIZE) == 0)
+			return 0;
+	if (count_held(net, found.link) > 0)
+		net->neighbours[net->n_neighbours++] = found;
+	return 0;
+}
+
+static void read_neighbours(struct net *net, const struct fip *f, ha_time now)
+{
+	uint64_t valid_us =
+		f->announce_step < EARLY_STEPS ? NEIGHBOURS_EARLY_US : NEIGHBOURS_LATER_US;
+
+	/* An older copy than the address would lack the neighbours of its interface. */
+	if (ha_time_since(now, net->neighbours_at) < valid_us &&
+	    ha_time_before(f->added, net->neighbours_at))
+		return;
+	net->neighbours_at = now;
+	if (netlink_dump_neighbours(&net->netlink, collect_neighbour, net) < 0)
+		net->n_neighbours = 0;
+}
+
+/*
+ * A bridge with neigh_suppress does not flood gratuitous ARP or unsolicited advertisements to its
+ * VXLAN port, but forwards them to a known unicast address. The gateway gets a copy in each round;
+ * the other neighbours take turns. Returns the number of copies.
+ */
+static size_t write_unicast(const struct net *net, struct fip *f, const struct sock_letter *model,
+			    struct sock_letter *ret)
+{
+	const uint8_t *gateway = gateway_mac(net, f);
+	size_t share = UNICAST_MAX / (count_held(net, model->link) ?: 1), n = 0;
+
+	if (share < UNICAST_MIN)
+		share = UNICAST_MIN;
+	if (gateway) {
+		ret[n] = *model;
+		memcpy(ret[n++].to, gateway, NET_MAC_SIZE);
+	}
+	for (size_t i = 0; i < net->n_neighbours && n < share; i++) {
+		const struct neighbour *to =
+			&net->neighbours[f->next_neighbour++ % net->n_neighbours];
+
+		if (to->link != model->link ||
+		    (gateway && memcmp(to->mac, gateway, NET_MAC_SIZE) == 0))
+			continue;
+		ret[n] = *model;
+		memcpy(ret[n++].to, to->mac, NET_MAC_SIZE);
+	}
+	return n;
+}
+
+/*
+ * Such a bridge does flood an ARP reply whose target differs from its sender, and a host updates an
+ * existing entry from any ARP packet (RFC 826). That reaches hosts that this node has never talked
+ * to. IPv6 has no equivalent. Returns the number of packets.
+ */
+static size_t write_plain_reply(const struct net *net, const struct fip *f,
+				const struct net_link *link, struct sock_letter *ret)
+{
+	const struct net_address *own = table_subnet(&net->table, link->index, &f->address.ip);
+
+	if (f->address.ip.family != AF_INET || !own)
+		return 0;
+	*ret = arp_letter(net, f, link, PACKET_ARP_ANNOUNCE_REPLY);
+	packet_set_arp_target(ret->packet, &own->ip);
+	return 1;
+}
+
+/* ---- the series ---- */
+
+/* Queues the packets of the current step. When many addresses start together, each is announced in
+ * one form of ARP before any is announced in the other. Returns the number of packets. */
+static size_t announce_next(struct net *net, struct fip *f, const struct net_link *link)
 {
 	struct sock *s = sock_of(net, f);
+	struct sock_letter *letters;
+	size_t n;
 
-	if (s->n_letters + 2 > SOCK_TOGETHER)
+	if (s->n_letters + (f->announce_step > 0 ? LETTERS_MAX : 1) > SOCK_TOGETHER)
 		flush(net, s);
-	if (f->announce_step > 0 || f->address.ip.family == AF_INET6) {
-		s->n_letters += write_letters(net, f, link, &s->letters[s->n_letters]);
-		return;
+	letters = &s->letters[s->n_letters];
+	if (f->announce_step == 0 && f->address.ip.family == AF_INET) {
+		f->half = !f->half;
+		letters[0] = arp_letter(net, f, link,
+					f->half ? PACKET_ARP_ANNOUNCE_REQUEST
+						: PACKET_ARP_ANNOUNCE_REPLY);
+		n = 1;
+	} else {
+		n = write_letters(net, f, link, letters);
 	}
-	f->half = !f->half;
-	s->letters[s->n_letters++] = arp_letter(
-		net, f, link, f->half ? PACKET_ARP_ANNOUNCE_REQUEST : PACKET_ARP_ANNOUNCE_REPLY);
+	if (f->announce_step > 0 && f->announce_step < SERIES_STEPS) {
+		n += write_plain_reply(net, f, link, &letters[n]);
+		n += write_unicast(net, f, &letters[0], &letters[n]);
+	}
+	s->n_letters += n;
+	return n;
+}
+
+/* Counts packets against the rate limit. */
+static void charge(struct net *net, size_t packets, ha_time now)
+{
+	net->announce_paid = ha_time_add(ha_time_max(net->announce_paid, now), packets * PACKET_US);
+}
+
+/*
+ * Reserves the next free time under the rate limit, so that addresses are served in the order in
+ * which they became due. The reservation is for as many packets as the previous step had. Returns
+ * false if that time is in the future; announce_at is then set to it.
+ */
+static bool reserve(struct net *net, struct fip *f, ha_time now)
+{
+	uint64_t debt_us = ha_time_since(net->announce_paid, now);
+
+	if (f->announce_reserved > 0 || f->half || (f->announce_step == 0 && f->announce_urgent))
+		return true;
+	f->announce_reserved = f->announce_step > 0 ? f->announce_packets : 2;
+	charge(net, f->announce_reserved, now);
+	if (debt_us <= BURST_US)
+		return true;
+	f->announce_at = ha_time_add(now, debt_us - BURST_US);
+	return false;
+}
+
+/* Charges what a step has sent beyond its reservation. */
+static void settle(struct net *net, struct fip *f, size_t packets, ha_time now)
+{
+	size_t reserved = f->announce_reserved;
+
+	if (f->announce_step > 0 && packets > reserved)
+		charge(net, packets - reserved, now);
+	f->announce_packets = (uint8_t)(f->announce_step > 0 ? packets : 2);
+	f->announce_reserved = 0;
+	f->announce_urgent = false;
+}
+
+static void begin_series(struct fip *f, bool check_gateway, ha_time now)
+{
+	f->half = false;
+	f->announce_step = 0;
+	f->check_gateway = check_gateway;
+	if (f->announce_reserved == 0) /* else it keeps its place in the queue */
+		f->announce_at = now;
 }
 
 void announce_restart(struct fip *f, ha_time now)
 {
-	f->announced = f->half = false;
-	f->announce_step = 0;
-	f->announce_at = now;
+	f->announced = false;
+	begin_series(f, true, now);
+}
+
+void announce_added(struct fip *f, ha_time now)
+{
+	f->announce_urgent = true;
+	f->announce_reserved = 0;
+	announce_restart(f, now);
+}
+
+void announce_again_on(struct net *net, int link, ha_time now)
+{
+	for (size_t i = 0; i < net->fips_used; i++)
+		if (net->fips[i].state == FIP_HELD && net->fips[i].address.link == link)
+			begin_series(&net->fips[i], false, now);
+}
+
+size_t net_announce(struct net *net, ha_time now)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < net->fips_used; i++) {
+		struct fip *f = &net->fips[i];
+
+		/* A series that has just begun sends its next announcement within 50 ms. */
+		if (f->state != FIP_HELD || f->away || f->announce_step <= 1)
+			continue;
+		begin_series(f, true, now);
+		n++;
+	}
+	return n;
+}
+
+static ha_time next_announcement(struct fip *f, ha_time now)
+{
+	uint64_t refresh_us = f->config.refresh_s * USEC_PER_SEC, us;
+
+	if (f->half)
+		return now; /* in the next dispatch */
+	if (f->announce_step < SERIES_STEPS) {
+		us = series_ms[f->announce_step++] * USEC_PER_MSEC;
+		return ha_time_add(now, refresh_us && refresh_us < us ? refresh_us : us);
+	}
+	if (!f->announced)
+		return ha_time_add(now, ANNOUNCE_RETRY_US);
+	return refresh_us ? ha_time_add(now, refresh_us) : HA_TIME_NEVER;
 }
 
 void announce_step(struct net *net, struct fip *f, ha_time now)
@@ -124,20 +346,21 @@ void announce_step(struct net *net, struct fip *f, ha_time now)
 	link = table_link(&net->table, f->address.link);
 	if (!link || !net_link_is_running(link) || !net_link_has_neighbours(link)) {
 		f->announce_at = HA_TIME_NEVER; /* until the link comes back */
+		f->announce_reserved = 0;
 		return;
 	}
-	announce_next(net, f, link);
-	if (f->half)
-		f->announce_at = now; /* in the next dispatch */
-	else if (f->announce_step < ANNOUNCE_GAPS)
-		f->announce_at = ha_time_add(now, announce_gap_us[f->announce_step++]);
-	else if (!f->announced)
-		f->announce_at = ha_time_add(now, ANNOUNCE_RETRY_US);
-	else if (f->config.refresh_s)
-		f->announce_at = ha_time_add(now, f->config.refresh_s * USEC_PER_SEC);
-	else
-		f->announce_at = HA_TIME_NEVER;
+	if (!reserve(net, f, now))
+		return;
+	/* The first announcement ends an outage, so it does not wait for these lookups. */
+	if (f->announce_step == 1 && f->check_gateway)
+		gateway_check(net, f, now);
+	if (f->announce_step > 0 && f->announce_step < SERIES_STEPS)
+		read_neighbours(net, f, now);
+	settle(net, f, announce_next(net, f, link), now);
+	f->announce_at = next_announcement(f, now);
 }
+
+/* ---- probes ---- */
 
 void probe_restart(struct fip *f, ha_time now)
 {
@@ -207,20 +430,12 @@ static int collect(const struct nlmsghdr *message, void *arg)
 	return 0;
 }
 
-static bool has_fip(const struct net *net, int link)
-{
-	for (size_t i = 0; i < net->fips_used; i++)
-		if (net->fips[i].state == FIP_HELD && net->fips[i].address.link == link)
-			return true;
-	return false;
-}
-
 void neighbours_ask_anew(struct net *net)
 {
 	struct unanswered u = {.link = net->link_back};
 
 	net->link_back = 0;
-	if (!has_fip(net, u.link) || netlink_dump_neighbours(&net->netlink, collect, &u) < 0)
+	if (count_held(net, u.link) == 0 || netlink_dump_neighbours(&net->netlink, collect, &u) < 0)
 		return;
 	for (size_t i = 0; i < u.n; i++) /* one that was answered meanwhile is asked again, too */
 		(void)!netlink_neighbour_delete(&net->netlink, u.link, &u.ip[i]);

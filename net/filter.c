@@ -76,7 +76,7 @@ static void put_nd_head(struct filter *f)
 
 void filter_build(struct filter *ret, int family, const uint32_t *tails, size_t n)
 {
-	assert(n <= NET_FIPS_MAX);
+	assert(n <= FILTER_ADDRESSES_MAX);
 	ret->n = 0;
 	if (n > 0 && family == AF_INET) {
 		put_load(ret, BPF_W, ARP_SENDER_AT);

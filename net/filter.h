@@ -14,8 +14,9 @@
 #include <linux/filter.h>
 #include <stddef.h>
 
+#define FILTER_ADDRESSES_MAX (NET_FIPS_MAX + NET_GATEWAYS_MAX)
 /* One comparison per address, and two instructions per block and around them. */
-#define FILTER_SIZE (NET_FIPS_MAX + 2 * (NET_FIPS_MAX / 200 + 1) + 32)
+#define FILTER_SIZE (FILTER_ADDRESSES_MAX + 2 * (FILTER_ADDRESSES_MAX / 200 + 1) + 32)
 
 struct filter {
 	struct sock_filter code[FILTER_SIZE];
@@ -23,7 +24,7 @@ struct filter {
 };
 
 /* `family` AF_INET: ARP; AF_INET6: neighbour solicitations and advertisements. `tails` are the
- * last 32 bits (net_ip_tail) of at most NET_FIPS_MAX addresses; none: nothing gets through. */
+ * last 32 bits (net_ip_tail) of at most FILTER_ADDRESSES_MAX addresses; none: nothing gets through. */
 void filter_build(struct filter *ret, int family, const uint32_t *tails, size_t n);
 
 #endif

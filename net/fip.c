@@ -477,7 +477,7 @@ static void note_added(struct net *net, struct fip *f, ha_time now)
 	f->confirmed = f->added = now;
 	f->running = net_link_is_running(link);
 	memcpy(f->mac, link->mac, sizeof(f->mac));
-	announce_restart(f, now);
+	announce_added(f, now);
 	probe_restart(f, now); /* a watch, for whoever shows up late */
 }
 
@@ -870,6 +870,8 @@ static void give_claim(struct net *net, const struct packet_claim *claim, int li
 {
 	if (table_is_local_mac(&net->table, claim->mac))
 		return; /* another link of ours on the same wire */
+	if (gateway_heard(net, claim, link, now))
+		announce_again_on(net, link, now);
 	for (size_t i = 0; i < net->fips_used; i++) {
 		struct fip *f = &net->fips[i];
 

@@ -80,6 +80,11 @@ struct fip {
 	bool half;	/* announced in one of the two forms of ARP; the other follows at once */
 	bool silent;	/* its next return is not told */
 	unsigned int announce_step;
+	bool announce_urgent;	     /* just added: the first announcement is not rate-limited */
+	bool check_gateway;	     /* this series asks whether the gateway answers */
+	uint8_t announce_packets;    /* sent in the previous step */
+	uint8_t announce_reserved;   /* packets that are already counted against the rate limit */
+	unsigned int next_neighbour; /* the next one to get a unicast copy */
 	unsigned int probes_left;
 	ha_time announce_at;
 	ha_time probe_at;
@@ -109,6 +114,27 @@ struct routes {
 	uint8_t n;
 };
 
+/* A host that the kernel has talked to on the interface of a floating IP. */
+struct neighbour {
+	int link;
+	uint8_t mac[NET_MAC_SIZE];
+};
+#define NEIGHBOURS_MAX 256
+
+/* The default gateway of one interface and address family (gateway.c). */
+struct gateway {
+	int link; /* 0: the entry is unused */
+	uint8_t family;
+	struct net_ip ip; /* family 0: there is no gateway */
+	ha_time looked_up;
+	bool waiting;	     /* for an answer */
+	unsigned int probes; /* sent since `since` */
+	ha_time since, probe_at;
+	uint64_t recovered_us; /* it answered after so long, and that is not reported yet; or 0 */
+	bool has_mac;
+	uint8_t mac[NET_MAC_SIZE];
+};
+
 struct net {
 	struct netlink netlink;
 	struct sock arp;
@@ -116,6 +142,8 @@ struct net {
 	int epoll;
 	net_guard_fn *guard; /* may be NULL */
 	void *guard_userdata;
+	net_lease_fn *has_lease; /* may be NULL */
+	void *lease_userdata;
 	struct net_table table;
 	bool table_stale;   /* netlink messages were lost: take a dump */
 	bool filters_stale; /* the set of addresses changed */
@@ -133,6 +161,12 @@ struct net {
 	struct removal removals[REMOVALS_MAX]; /* a ring; `n_removals` counts all of them */
 	size_t n_removals;
 
+	ha_time announce_paid; /* the packets so far have used up the rate limit until then */
+	struct neighbour neighbours[NEIGHBOURS_MAX];
+	size_t n_neighbours;
+	ha_time neighbours_at; /* when they were read */
+	struct gateway gateways[NET_GATEWAYS_MAX];
+
 	struct fip fips[NET_FIPS_MAX];
 	size_t fips_used;	       /* all beyond are idle */
 	uint16_t adding[NET_FIPS_MAX]; /* the floating IPs in FIP_ADDING, in their order */
@@ -142,6 +176,12 @@ struct net {
 	bool dropped[EVENTS_SIZE]; /* taken back by a stop */
 	size_t events_at, events_n;
 };
+
+/* Asked immediately before each send, because a netlink request may have blocked. */
+static inline bool net_has_lease(const struct net *net)
+{
+	return !net->has_lease || net->has_lease(net->lease_userdata);
+}
 
 /* events.c: they wait for the caller of net_next_event() */
 bool net_has_room(const struct net *net);
@@ -162,7 +202,12 @@ _must_check_ int monitor_filters(struct net *net);
 void source_look(struct net *net, ha_time now);
 
 /* announce.c */
+/* Begins a series of announcements, with a NET_EVENT_ANNOUNCED. */
 void announce_restart(struct fip *f, ha_time now);
+/* The same for an address that was just added. */
+void announce_added(struct fip *f, ha_time now);
+/* Begins a series for each address on `link`, without events and without a gateway check. */
+void announce_again_on(struct net *net, int link, ha_time now);
 /* Sends one announcement now. */
 _must_check_ int announce_send(struct net *net, const struct fip *f, const struct net_link *link);
 /* What is due goes with that of others, at the latest with announce_flush(). */
@@ -175,6 +220,18 @@ void probe_restart(struct fip *f, ha_time now);
 void probe_step(struct net *net, struct fip *f, ha_time now);
 /* Clients are to be answered at once: after link_back. */
 void neighbours_ask_anew(struct net *net);
+
+/* gateway.c */
+/* Probes the gateway of this address's interface until it answers. */
+void gateway_check(struct net *net, const struct fip *f, ha_time now);
+void gateway_step(struct net *net, ha_time now);
+ha_time gateway_deadline(const struct net *net);
+/* Returns true if the packet is a late answer: announcements on `link` may have been lost. */
+bool gateway_heard(struct net *net, const struct packet_claim *claim, int link, ha_time now);
+/* Writes net_ip_tail() of each gateway whose answer is awaited, and returns their number. */
+size_t gateway_tails(const struct net *net, int family, uint32_t ret[NET_GATEWAYS_MAX]);
+/* NULL if it has not answered yet. */
+const uint8_t *gateway_mac(const struct net *net, const struct fip *f);
 
 /* rival.c: other hosts that have what is held here: clients may go there. True: it is news. */
 bool rival_heard(struct fip *f, const struct packet_claim *claim, ha_time now);

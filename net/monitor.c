@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What the kernel tells: netlink messages keep the table. */
+#include "net/filter.h"
 #include "net/internal.h"
 
 #include <errno.h>
@@ -207,8 +208,8 @@ int monitor_resync(struct net *net)
 
 static int filter_of(const struct net *net, struct sock *s)
 {
-	uint32_t tails[NET_FIPS_MAX];
-	size_t n = 0;
+	uint32_t tails[FILTER_ADDRESSES_MAX];
+	size_t n = gateway_tails(net, s->family, tails);
 
 	for (size_t i = 0; i < net->fips_used; i++) {
 		const struct fip *f = &net->fips[i];

@@ -86,6 +86,12 @@ void net_set_guard(struct net *net, net_guard_fn *guard, void *userdata)
 	net->guard_userdata = userdata;
 }
 
+void net_set_lease_check(struct net *net, net_lease_fn *has_lease, void *userdata)
+{
+	net->has_lease = has_lease;
+	net->lease_userdata = userdata;
+}
+
 int net_fd(const struct net *net)
 {
 	return net->epoll;
@@ -93,12 +99,12 @@ int net_fd(const struct net *net)
 
 ha_time net_deadline(const struct net *net)
 {
-	ha_time at = HA_TIME_NEVER;
+	ha_time at = gateway_deadline(net);
 
 	if (net->unfinished)
 		return HA_TIME_ZERO;
 	if (net->table_stale || net->filters_stale)
-		at = net->retry_at;
+		at = ha_time_min(at, net->retry_at);
 	if (net->sources_stale)
 		at = ha_time_min(at, net->sources_at);
 	for (size_t i = 0; i < net->fips_used; i++) {
@@ -142,6 +148,7 @@ void net_dispatch(struct net *net, ha_time now)
 	done = run_due(net, now) && done && !net->claims_wait;
 	announce_flush(net);
 	rival_watch(net, now);
+	gateway_step(net, now);
 	net->unfinished = !done;
 	if (net->sources_stale && ha_time_reached(net->sources_at, now))
 		source_look(net, now);
@@ -258,13 +265,6 @@ bool net_has_address(const struct net *net, const struct net_fip_config *config,
 		return true;
 	}
 	return false;
-}
-
-void net_announce(struct net *net, ha_time now)
-{
-	for (size_t i = 0; i < net->fips_used; i++)
-		if (net->fips[i].state == FIP_HELD)
-			announce_restart(&net->fips[i], now);
 }
 
 void net_confirm(struct net *net, ha_time now)

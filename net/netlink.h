@@ -52,6 +52,10 @@ _must_check_ int netlink_dump_links(struct netlink *n, netlink_fn fn, void *arg)
 /* Neighbours: hosts that the kernel has talked to. */
 _must_check_ int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *ip);
 _must_check_ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void *arg);
+/* The next hop from `source` to a distant network through `link`. -ENOMSG if the route has no
+ * gateway on that link; -errno if there is no route. */
+_must_check_ int netlink_gateway_get(struct netlink *n, int link, const struct net_ip *source,
+				     struct net_ip *ret);
 /* -ENODEV */
 _must_check_ int netlink_link_get(struct netlink *n, int index, struct net_link *ret);
 /* Sets promote_secondaries of IPv4 on one link. */
@@ -92,6 +96,9 @@ _must_check_ int netlink_parse_neighbour(const struct nlmsghdr *message,
 /* A neighbour that the kernel has asked for, in vain so far. -ENOMSG: it is no such. */
 _must_check_ int netlink_parse_unanswered(const struct nlmsghdr *message, int *ret_link,
 					  struct net_ip *ret_ip);
+/* The gateway and the outgoing link of a route. -ENOMSG if it has no gateway. */
+_must_check_ int netlink_parse_gateway(const struct nlmsghdr *message, int *ret_link,
+				       struct net_ip *ret_ip);
 /* IPv6 forwarding of one link changed. */
 _must_check_ int netlink_parse_forwarding(const struct nlmsghdr *message, int *ret_link,
 					  bool *ret_router);

@@ -215,6 +215,22 @@ int netlink_parse_unanswered(const struct nlmsghdr *message, int *ret_link, stru
 	return 0;
 }
 
+int netlink_parse_gateway(const struct nlmsghdr *message, int *ret_link, struct net_ip *ret_ip)
+{
+	struct nlattr *tb[RTA_GATEWAY + 1];
+	struct rtmsg body;
+	uint32_t link;
+
+	if (!split(message, &body, sizeof body, tb, RTA_GATEWAY))
+		return -EBADMSG;
+	if ((body.rtm_family != AF_INET && body.rtm_family != AF_INET6) ||
+	    !read_u32(tb[RTA_OIF], &link) || (int)link <= 0 ||
+	    !read_ip(tb[RTA_GATEWAY], body.rtm_family, ret_ip))
+		return -ENOMSG;
+	*ret_link = (int)link;
+	return 0;
+}
+
 static struct net_prefix read_prefix(const struct nlattr *attribute, int family, uint8_t length)
 {
 	struct net_prefix prefix = {.family = (uint8_t)family, .length = length};

@@ -51,6 +51,11 @@ void packet_build_arp(uint8_t ret[PACKET_ARP_SIZE], enum packet_arp_form form,
 	codec_put_bytes(&w, ip->bytes, 4);
 }
 
+void packet_set_arp_target(uint8_t packet[PACKET_ARP_SIZE], const struct net_ip *target)
+{
+	memcpy(packet + PACKET_ARP_SIZE - 4, target->bytes, 4);
+}
+
 /* Ones' complement sum of the ICMPv6 message and its pseudo header: 0 if the checksum in it is
  * right; with a zero in its place, the checksum. */
 static uint16_t nd_checksum(const uint8_t *packet, size_t size)

@@ -988,6 +988,26 @@ static void find_block(struct story *s)
 	s->end_us = (int64_t)s->anchor->event.at.us;
 }
 
+/* The owner's gateway was silent when the addresses were announced, and answered after the end. */
+static void find_gateway(struct story *s)
+{
+	int64_t at;
+
+	if (!s->end || s->owner == NODE_NONE || s->end->event.id == EVENT_GROUP_FAILED)
+		return;
+	for (size_t i = 0; i < s->source->n; i++) {
+		const struct event_record *r = &s->source->records[i];
+
+		if (r->event.id == EVENT_GATEWAY_RECOVERED && r->event.origin == s->owner &&
+		    explain_clock_at(&s->clock, r, &at) && at > s->end_us && at < s->next_us &&
+		    at - (int64_t)r->event.arg[0] <= s->end_us + ANNOUNCE_US) {
+			s->gateway = r;
+			s->gateway_us = at;
+			return;
+		}
+	}
+}
+
 static void find_story(struct story *s)
 {
 	const struct event *e = &s->anchor->event;
@@ -1012,6 +1032,7 @@ static void find_story(struct story *s)
 			story_find_monitors(s);
 			story_find_outage(s);
 		}
+		find_gateway(s);
 	}
 	find_window(s);
 }
@@ -1078,6 +1099,10 @@ static void add_steps(const struct story *s, struct explain *x)
 		story_what(s, &r->event, what);
 		story_add_step(x, r, at, what);
 	}
+	if (s->gateway) {
+		story_what(s, &s->gateway->event, what);
+		story_add_step(x, s->gateway, s->gateway_us, what);
+	}
 }
 
 /* What a group says when it does not serve any more. */
@@ -1103,6 +1128,8 @@ static void find_outage(const struct story *s, int64_t first, struct explain *x)
 			x->down_us = x->steps[i].at_us;
 		if (s->end && r == s->end &&
 		    (r->event.id == EVENT_GROUP_ONLINE || r->event.id == EVENT_GROUP_CLEAR))
+			x->up_us = x->steps[i].at_us;
+		if (r == s->gateway)
 			x->up_us = x->steps[i].at_us;
 	}
 	if (x->up_us < x->down_us && s->group == UINT16_MAX)

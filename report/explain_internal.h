@@ -41,6 +41,9 @@ struct story {
 	/* Who served clients before the end, and what ended that; NULL: not known */
 	const struct event_record *served, *ended;
 	int64_t served_us, ended_us;
+	/* EVENT_GATEWAY_RECOVERED: the owner's network forwarded only after the end; or NULL */
+	const struct event_record *gateway;
+	int64_t gateway_us;
 	struct explain_clock clock;
 	uint16_t group;			    /* UINT16_MAX: all that is in the window */
 	uint8_t lost;			    /* the former owner; NODE_NONE */

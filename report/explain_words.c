@@ -98,6 +98,7 @@ static const struct story_event events[] = {
 	{EVENT_INSTANCE_STARTED, "resource runs, not promoted yet", PART_OF_GROUP, false},
 	{EVENT_INSTANCE_FAILED, "resource failed on one of its nodes", PART_OF_GROUP, false},
 	{EVENT_FIP_ANNOUNCED, "floating IP announced", PART_OF_GROUP, false},
+	{EVENT_GATEWAY_RECOVERED, "gateway answers, announced again", PART_OF_GROUP, true},
 
 	{EVENT_MONITOR_NORMAL, "monitor normal", PART_OF_MONITOR, false},
 	{EVENT_MONITOR_CAUTION, "check failed", PART_OF_MONITOR, false},
@@ -329,14 +330,30 @@ static void return_title(enum story_return why, const char *group, struct explai
 		known ? format_time_span(time, (uint64_t)(x->up_us - x->down_us)) : "", words[why]);
 }
 
-/* The group stayed where it was. */
+/* The group stayed where it was. Only the loss of the carrier is known, and the gateway's silence:
+ * a switch may begin to forward much later. */
 static void link_title(const struct story *s, const char *group, const char *node,
 		       struct explain *x)
 {
+	uint64_t us = s->anchor->event.arg[1];
 	char time[DURATION_STRLEN];
 
-	(void)snprintf(x->title, sizeof x->title, "clients could not reach group %s on %s for %s",
-		       group, node ? node : "?", format_time_span(time, s->anchor->event.arg[1]));
+	if (s->gateway)
+		us += (uint64_t)(s->gateway_us - s->end_us);
+	(void)snprintf(x->title, sizeof x->title,
+		       "clients could not reach group %s on %s for %s %s", group, node ? node : "?",
+		       s->gateway ? "about" : "at least", format_time_span(time, us));
+}
+
+/* Appended to a title whose time ends when the group was online. */
+static void add_gateway_to_title(const struct story *s, struct explain *x)
+{
+	size_t n = strlen(x->title);
+	char time[DURATION_STRLEN];
+
+	if (s->gateway)
+		(void)snprintf(x->title + n, sizeof x->title - n, "; the gateway answered %s later",
+			       format_time_span(time, (uint64_t)(s->gateway_us - s->end_us)));
 }
 
 void story_title(const struct story *s, struct explain *x)
@@ -385,4 +402,5 @@ void story_title(const struct story *s, struct explain *x)
 	(void)snprintf(x->title, sizeof x->title, "group %s %s%s%s %s %s%s%s", group, verb,
 		       from ? " from " : "", from ? from : "", from ? "to" : "on",
 		       to ? to : "no node", took, why);
+	add_gateway_to_title(s, x);
 }

@@ -122,6 +122,11 @@ static const struct event_info rows[] = {
 	{EVENT_DISK_OLDER, EVENT_WARNING, "disk-older", {NULL},
 	 "the quorum disk of {origin} was set back to an older state, as by restoring a "
 	 "snapshot{text}. {origin} writes the newest one again. Never restore a quorum disk"},
+	{EVENT_FIPS_REANNOUNCED, EVENT_INFO, "fips-reannounced", {"number of floating IPs"},
+	 "{origin} announces {0} floating {0?IPs|IP|IPs} again{text}"},
+	{EVENT_GATEWAY_RECOVERED, EVENT_NOTICE, "gateway-recovered", {"time without an answer"},
+	 "the gateway{named} answered {origin} only after {0time}. Clients may not have reached "
+	 "the floating IPs there meanwhile; they are announced again"},
 	{EVENT_NODE_HEARD, EVENT_NOTICE, "node-heard", {"incarnation"},
 	 "node {node} is reachable{text}"},
 	{EVENT_NODE_SILENT, EVENT_WARNING, "node-silent",

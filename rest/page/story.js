@@ -102,7 +102,7 @@ function lanes({steps, down_ms, up_ms}) {
 function served({down_ms, up_ms}) {
 	if (down_ms == null)
 		return null;
-	return h('p', {class: 'outage'}, up_ms == null ? 'Out of service' : `Out of service for ${span(up_ms - down_ms)}`);
+	return h('p', {class: 'outage'}, up_ms == null ? 'Out of service' : `Out of service for at least ${span(up_ms - down_ms)}`);
 }
 
 function steps(story) {

@@ -4,16 +4,12 @@ import time
 
 import pytest
 
-from lib import VIP, Failure, check, failover
+from lib import VIP, VIP6, Cluster, Failure, Skipped, check, failover, sh
 
 pytestmark = pytest.mark.netns
 
-RECOVERY_S = 3  # ten times the detection time
-ANNOUNCING_S = 5  # a new owner has sent its last announcement by then
-
-
-class StaleArpEntry(Failure):
-    """The cluster serves the floating IP, but the client sends to the previous owner."""
+RECOVERY_S = 20  # generous, but shorter than the periodic refresh
+EARLY_SERIES_S = 1.5  # the first four announcements of a series have been sent by then
 
 
 def wait_for_direct_reply(c, node):
@@ -43,10 +39,22 @@ def test_router_client_needs_an_announcement(cluster):
     check(client_is_served_by(c, heir, 60), 'a client with a default ARP cache is not served')
 
 
-@pytest.mark.slow
-@pytest.mark.xfail(raises=StaleArpEntry, reason='the owner does not announce when a node returns')
+def end_early_announcements(c, node):
+    """Waits until the intervals of the owner's series have grown to two seconds."""
+    time.sleep(EARLY_SERIES_S)
+    return len(c.events(node, 'fips-reannounced'))
+
+
+def drop_all_but_new_series(c):
+    """The switch drops announcements unless they come in the burst with which a series begins, so
+    that the test does not pass by a periodic repetition."""
+    c.run_in('sw', 'nft', 'table bridge burst { chain f { type filter hook forward priority 0; '
+             f'oifname pc-0 arp saddr ip {VIP} arp daddr ip {VIP} '
+             'limit rate 2/second burst 5 packets drop; }; }')
+
+
 def test_client_is_served_after_partition_heals(cluster):
-    """The owner and the client are split from the other nodes until announcements have ended."""
+    """The owner and the client are split from the other nodes while the new owner announces."""
     c = cluster
     owner = c.wait_stable()
     w = c.start_watch()
@@ -54,9 +62,84 @@ def test_client_is_served_after_partition_heals(cluster):
     c.ip('sw', 'link add island up type bridge', f'link set p{owner}-0 master island',
          'link set pc-0 master island')
     heir = c.wait_owner([n for n in c.names if n != owner])
-    time.sleep(ANNOUNCING_S)
+    before = end_early_announcements(c, heir)
+    drop_all_but_new_series(c)
     c.ip('sw', f'link set p{owner}-0 master br0', 'link set pc-0 master br0')
     check(c.wait_stable() == heir, 'the group has moved again')
-    wait_for_direct_reply(c, heir)
-    if not client_is_served_by(c, heir, RECOVERY_S):
-        raise StaleArpEntry(f'no reply for {RECOVERY_S} s after the partition has healed')
+    check(client_is_served_by(c, heir, RECOVERY_S), 'no reply after the partition has healed')
+    events = c.events(heir, 'fips-reannounced')[before:]
+    check(any(owner in e['message'] for e in events), f'no event has the reason: {events}')
+
+
+@pytest.mark.slow
+def test_switch_forwards_long_after_carrier(use_cluster):
+    """The client is the gateway. Heartbeats use another network, so only its answer shows that
+    the ports forward again."""
+    c = Cluster(links=2)
+    c.heartbeat = [1]
+    use_cluster(c).up()
+    for node in c.names:
+        c.ip(node, f'route add default via {c.address("c", 0)}')
+    owner = c.wait_stable()
+    c.wait('replies', c.start_watch().replies)
+    c.run_in('sw', 'nft', 'table bridge stp { chain f { type filter hook forward priority 0; '
+             'iifname { pn1-0, pn2-0, pn3-0 } drop; }; }')
+    c.cut(owner, 0)
+    heir = c.wait_owner([n for n in c.names if n != owner])
+    end_early_announcements(c, heir)
+    drop_all_but_new_series(c)
+    c.run_in('sw', 'nft', 'delete table bridge stp')
+    check(client_is_served_by(c, heir, RECOVERY_S), 'no reply after the ports began to forward')
+    c.wait('explain to mention the gateway',
+           lambda: 'the gateway answered' in c.cli(heir, 'explain', 'web').stdout)
+
+
+class Overlay(Cluster):
+    """The client is behind a VXLAN port with neigh_suppress, as in an EVPN fabric."""
+
+    def default_groups(self):
+        return super().default_groups().replace(
+            '} ); } )', f'}}, {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; }} ); }} )')
+
+    def make_net(self):
+        super().make_net()
+        self.others.append('leaf')
+        sh('ip', 'netns', 'add', self.ns('leaf'))
+        if self.run_in('sw', 'ip', *'link add vx type vxlan id 5 remote 10.99.0.2 dstport 4789'
+                       .split(), check=False).returncode:
+            raise Skipped('this kernel has no VXLAN')
+        self.ip('sw', f'link add under up type veth peer name under netns {self.ns("leaf")}',
+                'addr add 10.99.0.1/24 dev under', 'link set vx master br0 up',
+                'link set vx type bridge_slave neigh_suppress on',
+                f'link set pc-0 netns {self.ns("leaf")}')
+        self.ip('leaf', 'link set under up', 'addr add 10.99.0.2/24 dev under',
+                'link add br0 up type bridge mcast_snooping 0', 'link set pc-0 master br0 up',
+                'link add vx master br0 up type vxlan id 5 remote 10.99.0.1 dstport 4789')
+
+    def client_entry(self, address):
+        return self.ip('c', f'neigh show {address}').stdout
+
+    def seed_client(self, address, node):
+        """An entry that the client's kernel does not verify, but updates when it is told to."""
+        self.ip('c', f'neigh replace {address} lladdr {self.macs[node]} dev eth0 nud stale')
+
+
+@pytest.mark.slow
+def test_client_behind_neigh_suppress(use_cluster):
+    c = use_cluster(Overlay()).up()
+    owner = c.wait_stable()
+    heir, third = (n for n in c.names if n != owner)
+
+    # The new owner has never talked to the client: only IPv4 can reach it.
+    c.seed_client(VIP, owner)
+    c.cli(owner, 'group', 'move', 'web', heir, '--wait')
+    c.wait('the ARP entry to change', lambda: c.macs[heir] in c.client_entry(VIP), RECOVERY_S)
+
+    # A known neighbour gets the gratuitous ARP and the advertisement by unicast.
+    w = c.start_watch()
+    c.wait('replies', lambda: heir in (who for _, who in w.replies()))
+    c.run_in(third, 'ping', '-c1', '-W10', c.address('c', 0))
+    c.seed_client(VIP6, heir)
+    c.cli(heir, 'group', 'move', 'web', third, '--wait')
+    check(client_is_served_by(c, third, RECOVERY_S), 'the router has not learned the new owner')
+    c.wait('the IPv6 entry to change', lambda: c.macs[third] in c.client_entry(VIP6), RECOVERY_S)

@@ -102,11 +102,26 @@ story the cable of the clients is out for 2 s, and the group stays, since no nod
 	web fails over and stays
 	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=OBSTACLE_LINK arg[1]=300ms
 	at 202s n2 has web GROUP_CLEAR with arg[0]=OBSTACLE_LINK arg[1]=2s; explain g0
-	title = "clients could not reach group web on n2 for 2 s"; down_us = 0; up_us = 2s
+	title = "clients could not reach group web on n2 for at least 2 s"; down_us = 0; up_us = 2s
 	tell(g0,records[n - 2].number) = 0; up_us = 2s # the loss belongs to the same story
 	list() > 1; rows[0].outage_us = 2s; not rows[0].planned
 	# where it does not run nobody misses it
 	set newest().event.arg[1]=0; explain g0; title contains "failed over"
+
+story the switch forwards 8 s after the carrier has returned
+	web fails over and stays
+	at 200300ms n2 has web GROUP_OBSTACLE with arg[0]=OBSTACLE_LINK arg[1]=300ms
+	at 202s n2 has web GROUP_CLEAR with arg[0]=OBSTACLE_LINK arg[1]=2s
+	at 210s n2 notes GATEWAY_RECOVERED of n2 with arg[0]=7950ms; explain g0
+	title = "clients could not reach group web on n2 for about 10 s"; up_us = 10s
+	the last evidence has "answered n2 only after"
+
+story a late gateway counts for a failover only if it was silent when the new owner announced
+	web fails over and stays; at 105s n1 notes GATEWAY_RECOVERED of n1 with arg[0]=5s
+	at 108382ms n2 notes GATEWAY_RECOVERED of n2 with arg[0]=1s
+	explain g0; up_us between 381ms 385ms; not title contains "gateway"
+	set newest().event.arg[0]=7950ms; explain g0; up_us between 8381ms 8385ms
+	title contains "in 38"; title contains "; the gateway answered 8 s later"
 
 # By the clock of who placed the group, within the time that a copy takes.
 condition record $i was at $time: time_of($i,10) between ($time - COPY_US) ($time + COPY_US)

@@ -23,7 +23,7 @@ story if the proof was wrong it is started nevertheless, but that is told
 		call take_events; there was STARTED of $ip
 		await CONFLICT of $ip; EVENT.text contains RIGHT_MAC; EVENT.text contains "$ip"; $ip on left
 
-define $ip has settled: start $ip; await announcement 5 of $ip; let before = count_announcements("$ip")
+define $ip has settled: start $ip; the series of $ip ends; let before = count_announcements("$ip")
 
 story a claim of another host is told once, and the address is defended
 	for ip in 10.0.0.99 fd00::99
@@ -101,7 +101,7 @@ story the cable is lost while others are asked
 	pull the cable; await STARTED of 10.0.0.99; plug the cable in; await ANNOUNCED of 10.0.0.99
 
 story it is announced again when the link is back
-	two hosts; start both; await announcement 5 of 10.0.0.99; await announcement 5 of fd00::99
+	two hosts; start both; the series of 10.0.0.99 ends; the series of fd00::99 ends
 	pull the cable; wait 300ms
 	let before4 = count_announcements("10.0.0.99"); let before6 = count_announcements("fd00::99")
 	plug the cable in; await ANNOUNCED of both number 2

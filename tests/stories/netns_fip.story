@@ -13,13 +13,48 @@ story an address is added, announced at 0, 50 ms, 200 ms, 1 s and 3 s, and remov
 		let first = announced_at("$ip", 1)
 		let gap = (announced_at("$ip", 5) - first); gap >= 2900ms and gap <= 8s
 		let gap = (announced_at("$ip", 2) - first); gap >= 45ms and gap <= 2s
-		no timer is set; count_announcements("$ip") = 5; 2 events
+		the series of $ip ends; no timer is set; 2 events
 		stop $ip; not $ip on left; stop $ip # not there is fine
 		wait 100ms; 2 events # neither repaired nor missed
 		10.0.0.1 on left; fd00::1 on left
 
 story it is announced again and again if that is wished
-	two hosts; start fd00::99 with refresh_s=1; await announcement 7 of fd00::99
+	two hosts; start fd00::99 with refresh_s=1; longest_interval("fd00::99", 300s) = 1s
+
+story announcements continue while a spanning tree may block the port, and then back off
+	for ip in 10.0.0.99 fd00::99
+		two hosts; start $ip; longest_interval("$ip", 30s) = 2s
+		two hosts; start $ip; longest_interval("$ip", 50s) = 4s
+		two hosts; start $ip with refresh_s=60; longest_interval("$ip", 300s) = 60s
+
+story nothing is announced without a lease
+	for ip in 10.0.0.99 fd00::99
+		two hosts; ip route add default via 10.0.0.7; call set_lease no
+		start $ip; wait 100ms; call announce; the other host claims $ip; wait 100ms
+		claims_on_wire(no) = 0; claims_on_wire(yes) = 0; no ANNOUNCED of $ip
+		call set_lease yes; await ANNOUNCED of $ip
+
+story known neighbours get a unicast copy, whatever their address family
+	for ip in 10.0.0.99 fd00::99
+		two hosts; ip neigh add 10.0.0.7 lladdr 02:00:00:00:00:07 dev left
+		start $ip; soon claims_on_wire(yes) > 0
+
+story a gateway that answers late begins a new series
+	two hosts; ip route add default via 10.0.0.7; ip route add default via fd00::7
+	start both; soon gateway_is_silent(); GATEWAY.interface = "left"; not gateway_recovered()
+	the series of 10.0.0.99 ends; the series of fd00::99 ends
+	for gateway in 10.0.0.7 fd00::7
+		let before4 = count_announcements("10.0.0.99"); let before6 = count_announcements("fd00::99")
+		the other host takes $gateway; soon gateway_recovered()
+		GATEWAY.address = "$gateway"; GATEWAY.silent_us >= 2s
+		await announcement (before4 + 2) of 10.0.0.99; await announcement (before6 + 2) of fd00::99
+		the series of 10.0.0.99 ends; the series of fd00::99 ends
+	not gateway_is_silent(); no timer is set
+
+story a gateway that answers at once is not probed again
+	two hosts; ip route add default via 10.0.0.2; start 10.0.0.99
+	soon gateway_is_known("10.0.0.99"); not gateway_recovered()
+	the series of 10.0.0.99 ends; no timer is set
 
 define it is told when $command...: wait 50ms; set links=0; $command; soon links > 0
 
@@ -163,7 +198,7 @@ story a question that nobody could hear, or whose answer may be lost, shows noth
 # Its rival is no conflict then: the core knows of it.
 story what is held here is asked for as well, and clients are told at once when a rival has let go
 	for ip in 10.0.0.99 fd00::99
-		two hosts; wait 50ms; start $ip; await announcement 5 of $ip; forget events
+		two hosts; wait 50ms; start $ip; await ANNOUNCED of $ip; the series of $ip ends; forget events
 		ask for $ip; await ASKED of $ip; EVENT.asked = NET_ASKED_NOBODY
 		the other host takes $ip; ask for $ip; await ASKED of $ip number 2
 		EVENT.asked = NET_ASKED_ANSWERED; EVENT.text = ("" RIGHT_MAC)
@@ -171,7 +206,7 @@ story what is held here is asked for as well, and clients are told at once when 
 		count_announcements("$ip") = (before + (log_n > 2)) # one defence
 		let before = count_announcements("$ip"); the other host drops $ip
 		await announcement (before + 1) of $ip; wait 500ms; count_announcements("$ip") = (before + 1)
-		call announce; await announcement (before + 6) of $ip; stop $ip
+		announce() = 1; await announcement (before + 6) of $ip; stop $ip
 
 story a start or a stop ends a question, also if its answer waits to be taken
 	for ip in 10.0.0.99

@@ -122,6 +122,65 @@ static inline void remove_at_once(const void *, const char *text)
 	run_for(w, 1);
 }
 
+/* Sends the remaining announcements of a series without their intervals. */
+static inline void finish_series(const void *, const char *ip)
+{
+	struct fip *f = &w->net->fips[number(w, ip)];
+
+	while (f->announce_at.us != HA_TIME_NEVER.us) {
+		f->announce_at = clock_boot();
+		turn(w, HA_TIME_ZERO);
+	}
+	run_for(w, 20);
+}
+
+/* The longest interval that is scheduled in the first `us` of a series. Takes no real time. */
+static inline uint64_t longest_interval(const void *, const char *ip, uint64_t us)
+{
+	const struct fip *f = &w->net->fips[number(w, ip)];
+	const ha_time begin = clock_boot();
+	uint64_t longest = 0;
+
+	for (ha_time now = begin; ha_time_since(now, begin) < us; now = f->announce_at) {
+		net_dispatch(w->net, now);
+		if (ha_time_since(f->announce_at, now) > longest)
+			longest = ha_time_since(f->announce_at, now);
+	}
+	return longest;
+}
+
+/* Packets from this host whose ARP sender or advertised target is in 10.0.0.0/8 or fd00::/8. */
+static inline unsigned int claims_on_wire(const void *, bool unicast)
+{
+	unsigned int n = 0;
+
+	sniff(w);
+	for (const struct seen_packet *p = w->trace; p < w->trace + w->trace_n; p++)
+		n += p->unicast == unicast &&
+		     ((p->protocol == ETH_P_ARP && p->data[14] == 10) ||
+		      (p->protocol == ETH_P_IPV6 && p->data[40] == 136 && p->data[48] == 0xfd));
+	return n;
+}
+
+static bool LEASE;
+
+static inline bool has_test_lease(void *)
+{
+	return LEASE;
+}
+
+static inline void set_lease(const void *, bool valid)
+{
+	LEASE = valid;
+	net_set_lease_check(w->net, has_test_lease, NULL);
+}
+
+static struct net_gateway GATEWAY __attribute__((unused));
+
+#define gateway_is_silent(w)	net_find_silent_gateway((w)->net, clock_boot(), &GATEWAY)
+#define gateway_recovered(w)	net_take_recovered_gateway((w)->net, &GATEWAY)
+#define gateway_is_known(w, ip) (gateway_mac((w)->net, &(w)->net->fips[number(w, ip)]) != NULL)
+
 #define runs(w, command)       succeeds("%s", command)
 #define runs_there(w, command) succeeds_in((w)->there, (w)->here, command)
 #define now(w)		       clock_boot().us

@@ -35,6 +35,7 @@ struct seen_packet {
 	size_t size;
 	uint16_t protocol;
 	uint8_t source[6];
+	bool unicast;
 	uint8_t data[128];
 };
 
@@ -227,6 +228,8 @@ static inline void sniff(struct world *w)
 			continue;
 		p->size = (size_t)got;
 		p->protocol = ntohs(from.sll_protocol);
+		p->unicast =
+			from.sll_pkttype == PACKET_HOST || from.sll_pkttype == PACKET_OTHERHOST;
 		memcpy(p->source, from.sll_addr, sizeof(p->source));
 		c = CMSG_FIRSTHDR(&m);
 		if (c && c->cmsg_type == SCM_TIMESTAMPNS) {
@@ -328,7 +331,7 @@ static inline const struct net_event *await(struct world *w, uint16_t fip, enum 
 	return e;
 }
 
-/* The `nth` packet from `left` with exactly these bytes, or NULL. */
+/* The `nth` broadcast or multicast packet from `left` with exactly these bytes, or NULL. */
 static inline const struct seen_packet *find_packet(const struct world *w, const uint8_t *data,
 						    size_t size, unsigned int nth)
 {
@@ -336,7 +339,7 @@ static inline const struct seen_packet *find_packet(const struct world *w, const
 		const struct seen_packet *p = &w->trace[i];
 
 		if (p->size >= size && !memcmp(p->data, data, size) && p->source[5] == 1 &&
-		    nth-- == 0)
+		    !p->unicast && nth-- == 0)
 			return p;
 	}
 	return NULL;

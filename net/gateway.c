@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * An announcement is not acknowledged, and a carrier does not show that the switch forwards. The
+ * gateway's answer to ARP or to a neighbour solicitation does, however long the network was down
+ * (docs/networks.md). The answer decides only when to announce, never which node owns an address.
+ */
+#include "net/internal.h"
+
+#include <stdio.h>
+
+#define PROBE_US  (500 * USEC_PER_MSEC)
+#define SILENT_US (2 * USEC_PER_SEC)
+#define LOOKUP_US USEC_PER_SEC /* addresses that are announced together share one route lookup */
+
+static bool is_for(const struct gateway *g, const struct fip *f)
+{
+	return g->link && g->link == f->address.link && g->family == f->address.ip.family;
+}
+
+/* Returns the entry of this address, or else the oldest idle one, or NULL. */
+static struct gateway *find_entry(struct net *net, const struct fip *f)
+{
+	struct gateway *oldest = NULL;
+
+	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++) {
+		if (is_for(g, f))
+			return g;
+		if (!g->waiting && (!oldest || ha_time_before(g->looked_up, oldest->looked_up)))
+			oldest = g;
+	}
+	if (oldest)
+		*oldest = (struct gateway){.link = f->address.link, .family = f->address.ip.family};
+	return oldest;
+}
+
+static void stop_waiting(struct net *net, struct gateway *g)
+{
+	net->filters_stale |= g->waiting;
+	g->waiting = false;
+}
+
+static void look_up(struct net *net, struct gateway *g, const struct fip *f, ha_time now)
+{
+	struct net_ip ip = {0};
+
+	g->looked_up = now;
+	if (netlink_gateway_get(&net->netlink, g->link, &f->address.ip, &ip) < 0)
+		ip.family = AF_UNSPEC;
+	if (net_ip_equal(&ip, &g->ip))
+		return;
+	stop_waiting(net, g);
+	g->ip = ip;
+	g->has_mac = false;
+}
+
+void gateway_check(struct net *net, const struct fip *f, ha_time now)
+{
+	struct gateway *g = find_entry(net, f);
+
+	if (!g)
+		return;
+	if (!g->looked_up.us || ha_time_since(now, g->looked_up) >= LOOKUP_US)
+		look_up(net, g, f, now);
+	if (g->waiting || g->ip.family == AF_UNSPEC)
+		return;
+	g->waiting = true;
+	g->probes = 0;
+	net->filters_stale = true;
+}
+
+/* A floating IP that is in place on the gateway's interface, or NULL. */
+static const struct fip *find_address(const struct net *net, const struct gateway *g)
+{
+	for (const struct fip *f = net->fips; f < net->fips + net->fips_used; f++)
+		if (f->state == FIP_HELD && !f->away && is_for(g, f))
+			return f;
+	return NULL;
+}
+
+/*
+ * A router ignores an ARP request from outside its subnet. The floating IP is the preferred sender,
+ * because a router that ignores gratuitous ARP still learns from a request for its own address.
+ */
+static const struct net_ip *choose_sender(const struct net *net, const struct gateway *g,
+					  const struct fip *f)
+{
+	const struct net_address *own;
+
+	if (g->family == AF_INET6)
+		own = table_link_local(&net->table, g->link);
+	else if (net_ip_same_subnet(&f->address.ip, &g->ip, f->address.prefix))
+		return &f->address.ip;
+	else
+		own = table_subnet(&net->table, g->link, &g->ip);
+	return own ? &own->ip : &f->address.ip;
+}
+
+static void send_probe(struct net *net, const struct gateway *g, const struct net_link *link,
+		       const struct net_ip *sender)
+{
+	uint8_t packet[PACKET_ND_SIZE], to[NET_MAC_SIZE];
+	size_t size = PACKET_ARP_SIZE;
+
+	if (g->family == AF_INET) {
+		packet_build_arp(packet, PACKET_ARP_ANNOUNCE_REQUEST, sender, link->mac);
+		packet_set_arp_target(packet, &g->ip);
+		memset(to, 0xff, sizeof to);
+	} else {
+		size = packet_build_solicitation(packet, &g->ip, sender, link->mac);
+		packet_solicited_mac(to, &g->ip);
+	}
+	/* A probe that cannot be sent counts as unanswered, and is repeated. */
+	(void)!sock_send(g->family == AF_INET ? &net->arp : &net->nd, g->link, to, packet, size);
+}
+
+static void probe(struct net *net, struct gateway *g, ha_time now)
+{
+	const struct net_link *link = table_link(&net->table, g->link);
+	const struct fip *f = find_address(net, g);
+
+	if (!f || !link || !net_link_is_running(link)) {
+		stop_waiting(net, g); /* the return of the link begins a new series */
+		return;
+	}
+	if (ha_time_since(now, g->looked_up) >= 10 * LOOKUP_US) {
+		look_up(net, g, f, now); /* the route may have been corrected */
+		if (!g->waiting)
+			return;
+	}
+	g->probe_at = ha_time_add(now, PROBE_US);
+	if ((net->filters_stale && monitor_filters(net) < 0) || !net_has_lease(net))
+		return;
+	if (g->probes++ == 0)
+		g->since = now;
+	send_probe(net, g, link, choose_sender(net, g, f));
+}
+
+void gateway_step(struct net *net, ha_time now)
+{
+	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
+		if (g->waiting && ha_time_reached(g->probe_at, now))
+			probe(net, g, now);
+}
+
+ha_time gateway_deadline(const struct net *net)
+{
+	ha_time at = HA_TIME_NEVER;
+
+	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
+		if (g->waiting)
+			at = ha_time_min(at, g->probe_at);
+	return at;
+}
+
+bool gateway_heard(struct net *net, const struct packet_claim *claim, int link, ha_time now)
+{
+	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++) {
+		if (!g->waiting || g->link != link || claim->probe ||
+		    !net_ip_equal(&g->ip, &claim->ip))
+			continue;
+		stop_waiting(net, g);
+		g->has_mac = true;
+		memcpy(g->mac, claim->mac, sizeof g->mac);
+		if (g->probes <= 1)
+			return false;
+		g->recovered_us = ha_time_since(now, g->since);
+		return true;
+	}
+	return false;
+}
+
+size_t gateway_tails(const struct net *net, int family, uint32_t ret[NET_GATEWAYS_MAX])
+{
+	size_t n = 0;
+
+	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
+		if (g->waiting && g->family == family)
+			ret[n++] = net_ip_tail(&g->ip);
+	return n;
+}
+
+const uint8_t *gateway_mac(const struct net *net, const struct fip *f)
+{
+	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
+		if (is_for(g, f) && g->has_mac)
+			return g->mac;
+	return NULL;
+}
+
+static void describe(const struct net *net, const struct gateway *g, uint64_t silent_us,
+		     struct net_gateway *ret)
+{
+	const struct net_link *link = table_link(&net->table, g->link);
+
+	*ret = (struct net_gateway){.silent_us = silent_us};
+	(void)net_ip_format(ret->address, &g->ip);
+	(void)snprintf(ret->interface, sizeof ret->interface, "%s", link ? link->name : "?");
+}
+
+bool net_find_silent_gateway(const struct net *net, ha_time now, struct net_gateway *ret)
+{
+	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++) {
+		if (!g->waiting || g->probes <= SILENT_US / PROBE_US)
+			continue;
+		describe(net, g, ha_time_since(now, g->since), ret);
+		return true;
+	}
+	return false;
+}
+
+bool net_take_recovered_gateway(struct net *net, struct net_gateway *ret)
+{
+	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++) {
+		if (!g->recovered_us)
+			continue;
+		describe(net, g, g->recovered_us, ret);
+		g->recovered_us = 0;
+		return true;
+	}
+	return false;
+}
