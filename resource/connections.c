@@ -65,16 +65,12 @@ static int run(const struct resource_order *order)
 {
 	const struct connections_own *own = order->own;
 	char path[PATH_MAX], limit[32];
-	char *argv[] = {path, "start", limit, NULL};
+	char *argv[] = {path, order->stop ? "stop" : "start", limit, NULL};
 	char **env = exec_env_new(&order->context);
 	struct proc_program program = {.argv = argv, .env = env, .mark = DISK_REASON, .says = true};
 	int r = program_find(CONNECTIONS_PROGRAM, path);
 
 	(void)snprintf(limit, sizeof limit, "%.3f", (double)own->wait_us / USEC_PER_SEC);
-	if (order->stop) {
-		argv[1] = "stop";
-		argv[2] = NULL;
-	}
 	if (r >= 0)
 		r = resources_run_program(order, &program);
 	(void)exec_env_free(env);

@@ -8,6 +8,7 @@ import contextlib
 import hashlib
 import json
 import os
+import signal
 
 import pytest
 
@@ -63,6 +64,10 @@ with socket.create_server(('', 7)) as s:
 '''
 
 
+# The check keeps a file in /run. /run/lock is read-only, so that the check fails if it writes there.
+OWN_RUN = 'mount -t tmpfs tmpfs /run; mkdir /run/lock; mount -t tmpfs -o ro tmpfs /run/lock;'
+
+
 class Pair(Cluster):
     def __init__(self):
         super().__init__(nodes=3, links=2, witnesses=['n3'], detection=None)
@@ -111,7 +116,7 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
     def own_mounts(self, node):
         if node in self.witnesses:
             return ''
-        return f'mount --bind {self.dir}/{node}/conntrackd /etc/conntrackd/conntrackd.conf; mount -t tmpfs tmpfs /run/lock;'
+        return f'mount --bind {self.dir}/{node}/conntrackd /etc/conntrackd/conntrackd.conf; {OWN_RUN}'
 
     def power_off(self, node):
         super().power_off(node)
@@ -187,3 +192,36 @@ def test_connections(use_cluster):
     c.cli(owner, 'group', 'move', 'wall', heir, '--wait')
     check(said_last(c, heir, 'open connections are lost: conntrackd does not run'), f'{heir} does not say that they are lost')
     report(f'longest silence of a connection: {", ".join(told)}')
+
+
+def run_check(c, node):
+    return sh('ip', 'netns', 'exec', c.ns(node), 'sh', '-c',
+              f'{c.own_mounts(node)} {BIN}/holdfast-connections check', check=False, timeout=60)
+
+
+@pytest.mark.slow
+def test_conntrackd_is_cut_off_or_hangs(use_cluster):
+    c = use_cluster(Pair())
+    c.up()
+    owner = c.wait_stable()
+    heir = other(c, owner)
+    c.wait('the check to pass', lambda: run_check(c, heir).returncode == 0)
+
+    # The kernel of the new owner tracks its heartbeats, but nothing was replicated to it.
+    c.run_in(heir, 'nft', 'table ip cut { chain c { type filter hook input priority 0; '
+             'udp dport 3780 drop; }; }')
+    c.wait_monitor(owner, 'copying', 'Error', heir)
+    check('hears no other node' in run_check(c, heir).stdout, 'the check does not say why')
+    sh('conntrackd', '-C', f'{c.dir}/{heir}/conntrackd', '-f', 'external')
+    c.cli(owner, 'group', 'move', 'wall', heir, '--wait')
+    check(said_last(c, heir, ': 0 connections are known') or said_last(c, heir, 'did not commit'),
+          f'a wrong count: {c.events(heir, "resource-online")}')
+
+    for node in (owner, heir):
+        c.copiers[node].send_signal(signal.SIGSTOP)
+    c.cli(heir, 'group', 'move', 'wall', owner, '--wait')
+    check(c.holders() == [owner], 'the floating IP has not moved')
+    check(said_last(c, owner, 'did not commit within 1.000 s'), 'the event does not name the cause')
+    for node in (owner, heir):
+        check(not c.events(node, 'resource-timeout'), f'a resource has timed out on {node}')
+    check('does not respond' in run_check(c, heir).stdout, 'the check does not say why')
