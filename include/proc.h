@@ -234,7 +234,8 @@ _must_check_ pid_t proc_fork(const struct proc_child *child, int *ret_fd);
 /* As proc_child.deaf, for this process. */
 void proc_set_deaf(bool deaf);
 /* In a process that is no part of the agent's service: signals, scheduling, umask and the rights of
- * the OOM killer are those of any program. */
+ * the OOM killer are those of any program, as are the limits on real-time priority and locked
+ * memory. */
 void proc_reset(void);
 
 #endif

@@ -12,12 +12,14 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 
 #define EXIT_NOT_RUN 127 /* what a shell says for the same */
 #define FAILURE_FD   3
+#define MEMLOCK_MAX  (8U << 20) /* bytes; the default of the kernel and of systemd */
 
 static _Noreturn void fail(int fd, const char *what)
 {
@@ -28,6 +30,25 @@ static _Noreturn void fail(int fd, const char *what)
 	if (write(fd, text, n < (int)sizeof text ? (size_t)n : sizeof text - 1) < 0)
 		_exit(EXIT_NOT_RUN);
 	_exit(EXIT_NOT_RUN);
+}
+
+static void lower_limit(unsigned int resource, rlim_t max)
+{
+	struct rlimit limit;
+
+	if (getrlimit(resource, &limit) < 0)
+		return;
+	limit.rlim_cur = MIN(limit.rlim_cur, max);
+	limit.rlim_max = MIN(limit.rlim_max, max);
+	(void)setrlimit(resource, &limit); /* lowering needs no privilege */
+}
+
+/* The unit raises these limits for holdfastd. A service that inherited them could preempt the
+ * heartbeats or pin all memory, even as an unprivileged user. */
+static void drop_daemon_limits(void)
+{
+	lower_limit(RLIMIT_RTPRIO, 0);
+	lower_limit(RLIMIT_MEMLOCK, MEMLOCK_MAX);
 }
 
 void proc_reset(void)
@@ -43,6 +64,7 @@ void proc_reset(void)
 	/* Unless the agent itself was started with other values, they are so already. */
 	(void)sched_setscheduler(0, SCHED_OTHER, &param);
 	(void)setpriority(PRIO_PROCESS, 0, 0);
+	drop_daemon_limits();
 	(void)umask(022);
 	/* The agent may be exempt from the OOM killer; what it starts must not be. */
 	fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
@@ -141,6 +163,8 @@ void program_become(const struct proc_program *program, pid_t parent, const int 
 		if (setsid() < 0)
 			fail(failure_fd, "cannot create a session");
 		proc_reset();
+	} else {
+		drop_daemon_limits();
 	}
 	if (!set_streams(fds))
 		fail(failure_fd, "cannot open its input and output");
