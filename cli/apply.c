@@ -34,10 +34,9 @@ static unsigned int bad_line(const char *text, size_t n)
 
 static char *read_file(struct cli *cli, const char *path)
 {
-	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	char *text = NULL;
 	size_t n = 0;
-	int r = fd < 0 ? -errno : file_read_all(fd, CONFIG_TEXT_MAX + 1, &text, &n);
+	int r = file_load_input(path, CONFIG_TEXT_MAX + 1, &text, &n, NULL);
 
 	if (r >= 0 && n > CONFIG_TEXT_MAX)
 		cli_fail(cli, CLI_FAILED, "TooLong", "%s: over 1 MiB", path);

@@ -264,7 +264,7 @@ void config_check_surroundings(const struct config *config, mode_t mode,
 	config_report_sort(report);
 }
 
-int config_load_keep(const char *path, struct config **ret, struct config_report *report,
+static int load_file(const char *path, bool wait, struct config **ret, struct config_report *report,
 		     char **ret_text)
 {
 	_cleanup_free_ char *text = NULL;
@@ -272,7 +272,7 @@ int config_load_keep(const char *path, struct config **ret, struct config_report
 	int r;
 
 	memset(report, 0, sizeof *report);
-	r = config_text_load(path, &text, &mode, report);
+	r = (wait ? config_text_load_input : config_text_load)(path, &text, &mode, report);
 	if (r >= 0)
 		r = config_load_text(path, text, ret, report);
 	if (r < 0)
@@ -282,9 +282,15 @@ int config_load_keep(const char *path, struct config **ret, struct config_report
 	return 0;
 }
 
+int config_load_keep(const char *path, struct config **ret, struct config_report *report,
+		     char **ret_text)
+{
+	return load_file(path, true, ret, report, ret_text);
+}
+
 int config_load(const char *path, struct config **ret, struct config_report *report)
 {
 	_cleanup_free_ char *text = NULL;
 
-	return config_load_keep(path, ret, report, &text);
+	return load_file(path, false, ret, report, &text);
 }

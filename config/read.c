@@ -11,12 +11,12 @@
 
 /* ---- a file, and the library's tree of it ---- */
 
-int config_text_load(const char *path, char **ret_text, mode_t *ret_mode,
+static int load_text(const char *path, bool wait, char **ret_text, mode_t *ret_mode,
 		     struct config_report *report)
 {
 	_cleanup_free_ char *text = NULL;
 	size_t size = 0;
-	int r = file_load(path, CONFIG_FILE_MAX + 1, &text, &size, ret_mode);
+	int r = (wait ? file_load_input : file_load)(path, CONFIG_FILE_MAX + 1, &text, &size, ret_mode);
 
 	if (r < 0) {
 		config_report_error(report, 0, "cannot read this file: %s", strerror(-r));
@@ -29,6 +29,18 @@ int config_text_load(const char *path, char **ret_text, mode_t *ret_mode,
 	}
 	*ret_text = TAKE_PTR(text);
 	return 0;
+}
+
+int config_text_load(const char *path, char **ret_text, mode_t *ret_mode,
+		     struct config_report *report)
+{
+	return load_text(path, false, ret_text, ret_mode, report);
+}
+
+int config_text_load_input(const char *path, char **ret_text, mode_t *ret_mode,
+			   struct config_report *report)
+{
+	return load_text(path, true, ret_text, ret_mode, report);
 }
 
 /* The line that the library stumbled over, without what surrounds it. */

@@ -410,7 +410,8 @@ void config_report_write(const struct config_report *report, const char *name, F
  * -errno if the file cannot be read.
  */
 _must_check_ int config_load(const char *path, struct config **ret, struct config_report *report);
-/* As config_load(), and *ret_text is the text of the file, allocated (on success only). */
+/* As config_load(), for a file named on a command line: it waits for the writer of a pipe or FIFO.
+ * *ret_text is the text of the file, allocated (on success only). */
 _must_check_ int config_load_keep(const char *path, struct config **ret,
 				  struct config_report *report, char **ret_text);
 /* As config_load(), from memory. `name` stands in messages. */

@@ -163,6 +163,9 @@ void config_plain_free(const struct config_plain *plain, void *object);
 /* The text of a file; on failure `report` says why. */
 _must_check_ int config_text_load(const char *path, char **ret_text, mode_t *ret_mode,
 				  struct config_report *report);
+/* As config_text_load(), but blocks until the writer of a pipe or FIFO closes it. */
+_must_check_ int config_text_load_input(const char *path, char **ret_text, mode_t *ret_mode,
+					struct config_report *report);
 
 /* ---- for what writes or checks such files ---- */
 

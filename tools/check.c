@@ -118,7 +118,7 @@ static int load_alone(const char *path, struct config **ret, struct config_repor
 	_cleanup_free_ char *text = NULL;
 	mode_t mode;
 	size_t size;
-	int r = file_load(path, CONFIG_FILE_MAX + 1, &text, &size, &mode);
+	int r = file_load_input(path, CONFIG_FILE_MAX + 1, &text, &size, &mode);
 
 	memset(report, 0, sizeof *report);
 	return r < 0 ? r : config_load_text(path, text, ret, report);
@@ -129,13 +129,15 @@ int check_main(int argc, char **argv)
 	const char *path = argc > 1 ? argv[1] : NULL, *how = argc > 2 ? argv[2] : "";
 	bool alone = strcmp(how, "--file") == 0;
 	bool print = strcmp(how, "--print") == 0, json = alone || strcmp(how, "--json") == 0;
+	_cleanup_free_ char *text = NULL;
 	struct config_report report;
 	struct config *config = NULL;
 	int loaded, r = 0;
 
 	if (!path || argc > 4 || (*how && !print && !json))
 		return EX_USAGE;
-	loaded = alone ? load_alone(path, &config, &report) : config_load(path, &config, &report);
+	loaded = alone ? load_alone(path, &config, &report)
+		       : config_load_keep(path, &config, &report, &text);
 	if (config && !alone) {
 		config_try_arbiters(config, false, &report);
 		config_check_quorum_device(config, &report);

@@ -42,9 +42,10 @@ int file_read_all(int fd, size_t max, char **ret_text, size_t *ret_n)
 	return 0;
 }
 
-int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
+/* Takes over `file`, the result of open(). */
+static int load(int file, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
 {
-	_cleanup_close_ int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+	_cleanup_close_ int fd = file;
 	struct stat st;
 
 	if (fd < 0 || fstat(fd, &st) < 0)
@@ -52,6 +53,16 @@ int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n, mode
 	if (ret_mode)
 		*ret_mode = st.st_mode;
 	return S_ISDIR(st.st_mode) ? -EISDIR : file_read_all(fd, max, ret_text, ret_n);
+}
+
+int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
+{
+	return load(open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), max, ret_text, ret_n, ret_mode);
+}
+
+int file_load_input(const char *path, size_t max, char **ret_text, size_t *ret_n, mode_t *ret_mode)
+{
+	return load(open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY), max, ret_text, ret_n, ret_mode);
 }
 
 bool file_line(const char *path, char *ret, size_t size)

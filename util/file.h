@@ -21,6 +21,10 @@ _must_check_ int file_read_all(int fd, size_t max, char **ret_text, size_t *ret_
  * more. `ret_mode` may be NULL. */
 _must_check_ int file_load(const char *path, size_t max, char **ret_text, size_t *ret_n,
 			   mode_t *ret_mode);
+/* As file_load(), for a file that a user has named on a command line. It may be a pipe or a FIFO,
+ * and this blocks until the writer closes it. Daemons must not call it. */
+_must_check_ int file_load_input(const char *path, size_t max, char **ret_text, size_t *ret_n,
+				 mode_t *ret_mode);
 /* The first line of a small file, as of /proc and /sys, without its end. False: there is none, and
  * `ret` is as it was. */
 bool file_line(const char *path, char *ret, size_t size);

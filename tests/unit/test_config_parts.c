@@ -233,5 +233,7 @@ TEST(plain)
 				  "\\\"color\\\". All keys are listed in lamp(5)\"}]");
 	free(text);
 	json_decref(said);
+	assert_int_equal(config_text_load_input("/none", &text, &mode, &report), -ENOENT);
+	memset(&report, 0, sizeof report);
 	assert_int_equal(config_text_load("/none", &text, &mode, &report), -ENOENT);
 }

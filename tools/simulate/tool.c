@@ -161,7 +161,8 @@ static struct config *load_config(const char *path, const json_t *state)
 	static struct config_report report;
 	struct config *config = NULL;
 	const char *name = path ? path : "the live configuration";
-	int r = path ? config_load(path, &config, &report)
+	_cleanup_free_ char *text = NULL;
+	int r = path ? config_load_keep(path, &config, &report, &text)
 		     : config_load_text(name, json_string_value(json_object_get(state, "config")),
 					&config, &report);
 
