@@ -161,7 +161,7 @@ enum cli_exit cli_apart(struct cli *cli, cli_function *run, const struct cli_arg
 	static const int signals[] = {SIGCHLD, SIGINT, SIGTERM, SIGHUP};
 	pid_t parent = getpid(), pid;
 	sigset_t blocked, former;
-	int status = 0, last;
+	int status = W_EXITCODE(CLI_FAILED, 0), last; /* stays if waitpid() fails */
 
 	(void)fflush(NULL);
 	(void)signal(SIGCHLD, SIG_DFL); /* if it is ignored, no exit status is kept */

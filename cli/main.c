@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "cli/cli.h"
 
+#include <signal.h>
+
 int main(int, char **argv)
 {
+	(void)signal(SIGCHLD, SIG_DFL); /* an inherited SIG_IGN would discard exit statuses */
 	cli_run(argv, stdin, stdout, stderr);
 }

@@ -14,7 +14,8 @@
 _must_check_ int program_find(const char *name, char ret[PATH_MAX]);
 
 /* Runs argv[0] with these as its standard input, output and error (-1: ours), and no other
- * descriptor. Waits for its end: its exit status, EXIT_FAILURE if a signal ended it; -errno. */
+ * descriptor. Waits for its end: its exit status, EXIT_FAILURE if a signal ended it; -errno.
+ * -ECHILD: the program ran, but its status is lost because the caller ignores SIGCHLD. */
 _must_check_ int program_complete(char *const argv[], int in, int out, int error);
 
 enum { PROGRAM_REASON_SIZE = PATH_MAX + 100 };

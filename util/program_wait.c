@@ -60,7 +60,8 @@ int program_complete(char *const argv[], int in, int out, int error)
 	(void)posix_spawn_file_actions_destroy(&files);
 	if (r != 0)
 		return -r;
-	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
+	while (waitpid(pid, &status, 0) < 0)
+		if (errno != EINTR)
+			return -errno;
 	return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_FAILURE;
 }

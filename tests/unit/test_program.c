@@ -4,6 +4,7 @@
 #include "tests/unit/test.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -54,8 +55,21 @@ TEST(missing)
 	assert_string_equal(program_reason(-ENOENT, reason), "No such file or directory");
 }
 
+TEST(lost_exit_status_is_no_success)
+{
+	char *argv[] = {(char[]){"test_program"}, (char[]){"fail"}, (char[]){"now"}, NULL};
+	int r;
+
+	assert_int_equal(program_complete(argv, STDIN_FILENO, STDOUT_FILENO, -1), 3);
+	(void)signal(SIGCHLD, SIG_IGN);
+	r = program_complete(argv, STDIN_FILENO, STDOUT_FILENO, -1);
+	(void)signal(SIGCHLD, SIG_DFL);
+	assert_int_equal(r, -ECHILD);
+}
+
 int main(int argc, char **argv)
 {
-	(void)argv;
+	if (argc > 1 && strcmp(argv[1], "fail") == 0)
+		return 3;
 	return argc > 1 ? be_a_stranger() : tests_run(NULL, NULL);
 }
