@@ -134,6 +134,8 @@ void loop_begin(struct agent *agent);
 bool loop_starts_or_stops(const struct agent *agent);
 /* host->turn. */
 void loop_turn(struct host *host);
+/* Puts a new configuration in force if one is due. Only for the top of the main loop. */
+void loop_reload(struct agent *agent);
 /* A turn for a heartbeat, or when it is time for something. */
 void loop_beat(struct agent *agent);
 

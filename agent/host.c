@@ -5,13 +5,6 @@
 
 #include <stdio.h>
 
-void host_take_config(struct host *host, struct config *config)
-{
-	(void)config_free(host->former);
-	host->former = host->config;
-	host->config = config;
-}
-
 struct event host_event(const struct host *host, enum event_id id)
 {
 	struct core_self_info self;

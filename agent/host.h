@@ -29,14 +29,12 @@ enum agent_priority {
 };
 
 /*
- * Whatever steps the core may bring another configuration into force: `turn`, and all that ends
- * with it, as command_enter() and active_heard() do. So that comes last; or
- * host->config is read anew after it, and what was found in the former one is looked for again, by
- * name or id: it may have gone. Nobody keeps a pointer into a configuration for later, but copies.
+ * The configuration is replaced only at the top of the main loop (loop_reload()), never inside a
+ * handler or `turn`. A pointer into it is therefore valid until the handler returns. The previous
+ * configuration is freed at once, so whatever is needed for longer must be copied.
  */
 struct host {
 	struct config *config; /* in force */
-	struct config *former; /* stays until the next change, for who forgot the above */
 	const char *text;      /* `config` as it reads in its file */
 	uint8_t self;	       /* this node */
 	struct core *core;     /* to be asked; NULL: it has not begun */
@@ -58,9 +56,6 @@ struct host {
 	void (*warn)(struct host *host, const char *format, ...)
 		__attribute__((format(printf, 2, 3)));
 };
-
-/* `config` is in force from now on, and belongs to the host. */
-void host_take_config(struct host *host, struct config *config);
 
 /* An event of this node and about it, to be filled in. */
 struct event host_event(const struct host *host, enum event_id id);

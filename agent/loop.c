@@ -437,10 +437,6 @@ static void step_settle(struct agent *agent)
 	step_queued(agent);
 	serve_overdue(agent);
 	now = clock_boot();
-	if (swap_settle(agent, now)) {
-		step_now(agent, &tick);
-		now = clock_boot();
-	}
 	if (agent->resources_changed)
 		resource_watch(agent);
 	if (agent->peers_changed)
@@ -814,6 +810,20 @@ void loop_turn(struct host *host)
 	if (agent->in_turn)
 		return;
 	turn_begin(agent);
+	turn_end(agent);
+}
+
+void loop_reload(struct agent *agent)
+{
+	if (!apply_is_due(agent->apply, clock_boot()))
+		return;
+	/* no handler is on the stack, so nothing points into the configuration */
+	assert(!agent->in_turn && sd_event_get_state(agent->host.event) == SD_EVENT_INITIAL);
+	turn_begin(agent);
+	step_queued(agent);
+	serve_overdue(agent);
+	if (swap_settle(agent, clock_boot()))
+		step_now(agent, &tick);
 	turn_end(agent);
 }
 

@@ -558,7 +558,6 @@ struct agent *agent_free(struct agent *agent)
 	queue_done(&agent->queue);
 	free(agent->actions);
 	free(agent->more_actions);
-	agent->host.former = config_free(agent->host.former);
 	agent->host.config = config_free(agent->host.config);
 	free(agent);
 	return NULL;

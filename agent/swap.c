@@ -132,7 +132,7 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
 	agent->host.config = old;
 	ctl_config_changed(&agent->api);
 	obstacles_reload(&agent->obstacles);
-	host_take_config(&agent->host, config);
+	agent->host.config = config;
 	resources_reload(agent->resources, config);
 	change_core(agent, &fresh);
 	resource_look_new(agent, old);
@@ -146,6 +146,7 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
 	arbiters_reload(agent->arbiters);
 	fencing_reload(agent->fencing);
 	roles_reload(&agent->roles, old);
+	(void)config_free(old);
 	return 0;
 }
 

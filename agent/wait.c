@@ -82,8 +82,10 @@ static int serve_beats(struct agent *agent, bool has)
 static int turn_once(struct agent *agent)
 {
 	sd_event *event = agent->host.event;
-	int ready = sd_event_prepare(event), r;
+	int ready, r;
 
+	loop_reload(agent);
+	ready = sd_event_prepare(event);
 	if (ready < 0)
 		return ready;
 	r = serve_beats(agent, ready > 0);

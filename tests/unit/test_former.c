@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Another configuration begins while an answer is being made: what another site says is handed to
- * the core, and the turn that steps it also brings the configuration that lacks that site
- * (agent/host.h).
+ * The methods for other sites look a site up again after they have stepped the core. holdfastd
+ * reloads only between handlers (agent/host.h); this fake host does so within the step.
  */
 #include "agent/api/internal.h"
 #include "ctl/internal.h"
@@ -74,7 +73,8 @@ static struct config *new_config(const char *name, bool with_site)
 /* `site remove` was agreed on meanwhile. */
 static void turn(struct host *host)
 {
-	host_take_config(host, new_config("without", false));
+	(void)config_free(host->config);
+	host->config = new_config("without", false);
 }
 
 static struct api *new_api(struct host *host)
@@ -104,7 +104,6 @@ static struct api *new_api(struct host *host)
 static void end(struct api *api)
 {
 	api->host->core = core_free(api->host->core);
-	api->host->former = config_free(api->host->former);
 	api->host->config = config_free(api->host->config);
 	free(api);
 }
@@ -143,21 +142,6 @@ TEST(talk)
 	assert_int_equal(json_object_size(json_object_get(reply, "parameters")), 0);
 	json_decref(reply);
 	end(api);
-}
-
-/* Who was at work may still read the former one. */
-TEST(former)
-{
-	struct host host = {.config = new_config("first", true)};
-	const struct config *first = host.config;
-
-	host_take_config(&host, new_config("second", false));
-	assert_string_equal(first->cluster_name, "first");
-	assert_string_equal(first->sites[0].cluster_uuid, "b3368a67-85da-4512-85f3-64268f8c96d0");
-	host_take_config(&host, new_config("third", false));
-	assert_string_equal(host.former->cluster_name, "second");
-	host.former = config_free(host.former);
-	host.config = config_free(host.config);
 }
 
 int main(void)
