@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
@@ -237,6 +238,17 @@ bool cgroup_has_left(const char *name, pid_t pid)
 	return length < n || strcmp(path + length - n, name) != 0;
 }
 
+/* A listed PID may have been reused since, so membership is checked once a pidfd is held. */
+static bool signal_member(const char *name, pid_t pid, int number)
+{
+	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
+
+	if (pidfd < 0 && errno != ESRCH) /* out of descriptors: it must not count as gone */
+		return kill(pid, number) == 0;
+	return pidfd >= 0 && !cgroup_has_left(name, pid) &&
+	       pidfd_send_signal(pidfd, number, NULL, 0) == 0;
+}
+
 unsigned int cgroup_signal(int home, const char *name, int number)
 {
 	FILE *processes = open_processes(home, name);
@@ -245,8 +257,8 @@ unsigned int cgroup_signal(int home, const char *name, int number)
 
 	if (!processes)
 		return 0;
-	while (fscanf(processes, "%d", &pid) == 1)	/* NOLINT(cert-err34-c) */
-		n += pid > 0 && kill(pid, number) == 0; /* 0: of another pid namespace */
+	while (fscanf(processes, "%d", &pid) == 1)		   /* NOLINT(cert-err34-c) */
+		n += pid > 0 && signal_member(name, pid, number); /* 0: of another pid namespace */
 	(void)fclose(processes);
 	return n;
 }

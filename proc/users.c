@@ -11,6 +11,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <time.h>
@@ -95,6 +96,16 @@ static void add_name(pid_t pid, const char *number, char names[static PROC_USERS
 			       number);
 }
 
+/* The process may have exited since it was found, and another may have its PID. So the check is
+ * repeated once a pidfd identifies the process. */
+static void signal_user(pid_t pid, const struct proc_users *users, int signal)
+{
+	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
+
+	if (pidfd >= 0 && uses(pid, users))
+		(void)pidfd_send_signal(pidfd, signal, NULL, 0); /* -ESRCH: it has exited */
+}
+
 /* Returns how many there are. `names`: NULL, or where theirs go. */
 static int signal_all(const struct proc_users *users, int signal, char *names)
 {
@@ -112,7 +123,7 @@ static int signal_all(const struct proc_users *users, int signal, char *names)
 		n++;
 		if (names)
 			add_name((pid_t)pid, entry->d_name, names);
-		(void)kill((pid_t)pid, signal); /* -ESRCH: it has ended by itself */
+		signal_user((pid_t)pid, users, signal);
 	}
 	if (all)
 		(void)closedir(all);

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Killing the users of a file system while their PIDs are reused. */
+#include "include/proc.h"
+#include "tests/unit/test.h"
+
+#include <errno.h>
+#include <linux/sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/sysmacros.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define MAJOR 4000 /* no such device exists */
+
+static pid_t user;     /* its working directory appears to be on that device */
+static bool reuse_pid; /* it exits as soon as that has been seen */
+static pid_t bystander;
+
+/* `pid` 0: any. */
+static pid_t spawn_sleeper(pid_t pid)
+{
+	struct clone_args args = {
+		.exit_signal = SIGCHLD, .set_tid = (uintptr_t)&pid, .set_tid_size = 1};
+
+	pid = pid ? (pid_t)syscall(SYS_clone3, &args, sizeof args) : fork();
+	if (pid == 0) {
+		(void)sleep(600);
+		_exit(0);
+	}
+	return pid;
+}
+
+/* Returns the signal that ended the process: SIGTERM unless it had been sent SIGKILL. */
+static int terminate(pid_t pid)
+{
+	int status;
+
+	assert_int_equal(kill(pid, SIGTERM), 0);
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	return WTERMSIG(status);
+}
+
+int statx(int, const char *path, int, unsigned int, struct statx *ret)
+{
+	char cwd[32];
+
+	(void)snprintf(cwd, sizeof cwd, "/proc/%d/cwd", (int)user);
+	if (strcmp(path, cwd) != 0) {
+		errno = ENOENT;
+		return -1;
+	}
+	*ret = (struct statx){.stx_dev_major = MAJOR};
+	if (reuse_pid) {
+		(void)terminate(user);
+		bystander = spawn_sleeper(user);
+		user = 0;
+	}
+	return 0;
+}
+
+static void kill_users(void)
+{
+	struct proc_users users = {
+		.device = makedev(MAJOR, 0), .of = PROC_USERS_OF_FILES, .urgent = true};
+
+	user = spawn_sleeper(0);
+	assert_true(user > 0);
+	assert_true(proc_users_press(&users));
+	assert_int_equal(users.n, 1);
+}
+
+TEST(user_is_killed)
+{
+	kill_users();
+	assert_int_equal(terminate(user), SIGKILL);
+}
+
+/* pytest: root */
+TEST(process_with_reused_pid_is_spared)
+{
+	reuse_pid = true;
+	kill_users();
+	if (bystander < 0) /* choosing a PID needs CAP_SYS_ADMIN and clone3() */
+		skip();
+	assert_int_equal(terminate(bystander), SIGTERM);
+}
