@@ -580,6 +580,7 @@ static void housekeeping(struct agent *agent, ha_time now)
 	ports_look(&agent->ports);
 	record_housekeeping(&agent->records);
 	tell_refusals(agent, now);
+	log_report_dropped();
 	obstacles_look(&agent->obstacles);
 	board_watch_disk(&agent->api, now);
 }

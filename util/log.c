@@ -10,6 +10,8 @@
 static enum log_level max_level = LOG_LEVEL_INFO;
 static const char *program_name = "holdfast";
 static FILE *output;
+static unsigned long dropped; /* lines lost since the last report, */
+static pid_t dropped_by;      /* by this process: a forked child does not report them again */
 
 void log_set_level(enum log_level level)
 {
@@ -34,6 +36,36 @@ static _Bool error_has_room(void)
 	return poll(&p, 1, 0) <= 0 ? 0 : (p.revents & POLLOUT) != 0;
 }
 
+static void write_line(enum log_level level, const char *line)
+{
+	if (output)
+		(void)fprintf(output, "%s: %s\n", program_name, line);
+	else if (isatty(STDERR_FILENO))
+		(void)fprintf(stderr, "%s: %s\n", program_name, line);
+	else
+		(void)fprintf(stderr, "<%d>%s\n", (int)level, line);
+}
+
+static void count_dropped(void)
+{
+	dropped = dropped_by == getpid() ? dropped + 1 : 1;
+	dropped_by = getpid();
+}
+
+void log_report_dropped(void)
+{
+	char line[96];
+
+	if (dropped == 0 || output || !error_has_room())
+		return;
+	(void)snprintf(line, sizeof line,
+		       "%lu log line%s dropped because the log was not read fast enough", dropped,
+		       dropped == 1 ? " was" : "s were");
+	if (dropped_by == getpid())
+		write_line(LOG_LEVEL_WARNING, line);
+	dropped = 0;
+}
+
 void log_at(enum log_level level, const char *format, ...)
 {
 	char text[1024], line[sizeof text];
@@ -50,14 +82,11 @@ void log_at(enum log_level level, const char *format, ...)
 		(void)utf8_clean(line, sizeof line, text, strlen(text));
 	else
 		line[0] = '\0';
+	log_report_dropped();
 	if (n < 0 || (!output && !error_has_room()))
-		return;
-	if (output)
-		(void)fprintf(output, "%s: %s\n", program_name, line);
-	else if (isatty(STDERR_FILENO))
-		(void)fprintf(stderr, "%s: %s\n", program_name, line);
+		count_dropped();
 	else
-		(void)fprintf(stderr, "<%d>%s\n", (int)level, line);
+		write_line(level, line);
 }
 
 _Bool log_ratelimit(struct log_ratelimit *limit, unsigned long long now_us,

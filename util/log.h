@@ -30,6 +30,10 @@ void log_set_name(const char *name);
  * after the name and without a level. NULL: to standard error again. */
 void log_set_output(FILE *out);
 
+/* Logs how many lines were dropped for lack of room, if any were and there is room now. log_at()
+ * does this before each line; a daemon also calls it periodically. */
+void log_report_dropped(void);
+
 void log_at(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #define log_err(...)	 log_at(LOG_LEVEL_ERR, __VA_ARGS__)

@@ -12,10 +12,12 @@
 #include "util/utf8.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/capability.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
+#include <unistd.h>
 
 TEST(parse_u64)
 {
@@ -361,4 +363,29 @@ TEST(log_lines)
 	log_set_output(NULL);
 	(void)fclose(out);
 	assert_string_equal(text, "t: /x?<0>the cluster is down by user ?[2Jeve\n");
+}
+
+TEST(dropped_log_lines_are_counted)
+{
+	int fds[2], saved = dup(STDERR_FILENO);
+	char text[4096] = "";
+
+	assert_int_equal(pipe2(fds, O_NONBLOCK), 0);
+	while (write(fds[1], text, sizeof text) > 0)
+		;
+	assert_int_equal(dup2(fds[1], STDERR_FILENO), STDERR_FILENO);
+	for (int i = 0; i < 3; i++)
+		log_info("lost");
+	log_report_dropped();
+	while (read(fds[0], text, sizeof text) > 0)
+		;
+	log_info("first");
+	log_report_dropped();
+	log_info("second");
+	assert_int_equal(dup2(saved, STDERR_FILENO), STDERR_FILENO);
+	assert_true(read(fds[0], text, sizeof text - 1) > 0);
+	assert_string_equal(text,
+			    "<4>3 log lines were dropped because the log was not read fast enough\n"
+			    "<6>first\n<6>second\n");
+	assert_int_equal(close(fds[0]) | close(fds[1]) | close(saved), 0);
 }
