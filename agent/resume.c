@@ -2,6 +2,7 @@
 #include "agent/resume.h"
 
 #include "agent/layout.h"
+#include "agent/load.h"
 #include "include/kernel.h"
 #include "include/manager.h"
 
@@ -396,7 +397,7 @@ void resume_hand_over(struct resume *resume)
 	if (!resume->lasts)
 		return;
 	resume->head->handed = 1;
-	(void)raise(SIGKILL);
+	_exit(AGENT_EXIT_HOT_RESTART); /* no cleanup: everything stays as after a kill */
 }
 
 void resume_note_stopped(struct resume *resume, enum resume_stopped stopped)
@@ -447,13 +448,14 @@ void resume_note_lease(struct resume *resume, uint64_t number, ha_time until, bo
 
 /* ---- a look without a mapping: before a start, --cleanup, --hand-over ---- */
 
-/* By what systemd tells of the end (systemd.exec(5)): only after a kill it starts another agent
- * that can go on. Whoever runs --cleanup by hand wants the addresses gone. */
-static bool was_killed(void)
+/* systemd starts a daemon that can resume after a kill or a planned hot restart (systemd.exec(5)).
+ * An administrator who runs --cleanup by hand wants the addresses removed. */
+static bool successor_follows(const struct head *head)
 {
 	const char *result = getenv("SERVICE_RESULT");
 
-	return result && (strcmp(result, "signal") == 0 || strcmp(result, "oom-kill") == 0);
+	return result &&
+	       (head->handed || strcmp(result, "signal") == 0 || strcmp(result, "oom-kill") == 0);
 }
 
 /* Reads the head as resume_open() would find it. */
@@ -471,7 +473,8 @@ bool resume_is_due(const char *run_directory)
 	char mismatch[RESUME_REASON_SIZE];
 	struct head head;
 
-	return was_killed() && fd >= 0 && look(fd, &head, mismatch) && !refusal(&head, mismatch);
+	return fd >= 0 && look(fd, &head, mismatch) && successor_follows(&head) &&
+	       !refusal(&head, mismatch);
 }
 
 bool resume_has_text(const char *run_directory, const char *text)

@@ -33,6 +33,7 @@ os.umask(0o022)  # other users read what is made here, whatever the shell has
 PORT = 7777
 VIP = '10.90.0.200'
 VIP6 = 'fd90::200'
+EXIT_HOT_RESTART = 79
 LOCKED = 113    # where the file `memory` says so: struct head of agent/resume.c
 SETTLE = 0.5  # seconds of undisturbed service to look at, where "nothing happens" is the point
 PATIENCE = 60  # seconds; a generous limit for every wait

@@ -271,7 +271,14 @@ def test_hot_restart(use_cluster):
     with open(conf, 'w', encoding='utf-8') as f:
         f.write(text)
     order = c.spawn(owner, [f'{programs}/holdfastd', '--hand-over', '--config', f'{c.dir}/{owner}/conf'], 'hand-over.log')
-    c.agents[owner].wait()
+    ended = c.agents[owner].wait()
+    check(ended == lib.EXIT_HOT_RESTART, f'exit status {ended}')
+    with open(f'{lib.TOP}/packaging/holdfast.service', encoding='utf-8') as f:
+        unit = f.read().splitlines()
+    check({f'SuccessExitStatus={ended}', f'RestartForceExitStatus={ended}'} <= set(unit),
+          'systemd would record a failure, or start no successor')
+    c.run_in(owner, 'env', 'SERVICE_RESULT=success', f'{programs}/holdfastd', '--cleanup',
+             '--config', conf)  # ExecStopPost
     c.start(owner, programs)
     status = order.wait()
     with open(f'{c.dir}/hand-over.log', encoding='utf-8') as f:

@@ -8,7 +8,7 @@ import re
 import pytest
 
 import execs
-from lib import BIN, check, report, sh
+from lib import BIN, EXIT_HOT_RESTART, check, report, sh
 from test_arbiter import Fresh
 
 pytestmark = pytest.mark.root
@@ -89,7 +89,7 @@ class Machines(Fresh):
         """Starts the agents that systemd was told to start, until the command has ended. Meanwhile a local user looks for the code."""
         def done():
             check(not [a for a in arguments() if self.code and self.code in a], 'every local user can read the code')
-            for n in [n for n, agent in self.agents.items() if agent.poll() == -9]:
+            for n in [n for n, agent in self.agents.items() if agent.poll() in (-9, EXIT_HOT_RESTART)]:
                 del self.agents[n]
             for n in self.names:
                 if os.path.exists(f'{self.dir}/{n}.starts') and n not in self.agents:

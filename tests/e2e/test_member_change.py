@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from lib import check, never_two, other, report, sh
+from lib import EXIT_HOT_RESTART, check, never_two, other, report, sh
 from power import Powered
 from test_fencing import come_back, taken_over
 from test_kernel import cluster, nothing_lost, ready
@@ -23,7 +23,7 @@ class Manager:
     def run(self):
         while not self.over.wait(0.05):
             for n, agent in list(self.c.agents.items()):
-                if agent.poll() == -9:
+                if agent.poll() in (-9, EXIT_HOT_RESTART):
                     self.started.append(n)
                     self.c.start(n)
 
