@@ -29,9 +29,9 @@
 struct proc_program {
 	const char *name;  /* of a job: names its lines in the journal */
 	char *const *argv; /* argv[0] is an absolute path, or PROC_SELF */
-	/* Of a watched one: what the new process does in place of a program; returns its exit
-	 * status. It is a copy of this process, and free of all that a program is free of. NULL: a
-	 * program. */
+	/* What the new process does in place of a program; returns its exit status. It is a copy of
+	 * this process (for a job: as it was at proc_jobs_new()), and free of all that a program is
+	 * free of. NULL: a program. Resident programs ignore it. */
 	int (*here)(int argc, char **argv);
 	char *const *env; /* NULL: a PATH, and nothing else */
 	/* More variables, as "NAME=file": the new process takes the first line of a file that only
@@ -48,6 +48,9 @@ struct proc_program {
 	/* Nothing in the cgroup is to outlive the program: after exit status 0 the rest is told to
 	 * end, and then ended. Only then it is answered. */
 	bool whole;
+	/* Descendants of the program count as members of `cgroup` even if they move to another one,
+	 * as su(1) does under systemd-logind. It costs one process for as long as they run. */
+	bool tracked;
 	/* Of a job: a line on standard error that begins so has the reason of a failure. NULL: none
 	 * does, and standard error is the journal at once. */
 	const char *mark;
@@ -212,6 +215,17 @@ struct proc_users {
 
 /* One round: signals them, and waits for a moment. False: nobody is found, and it stays in use. */
 bool proc_users_press(struct proc_users *users);
+
+/*
+ * The cgroup of a systemd unit. `path` is relative to the root of the hierarchy, as in
+ * "/system.slice/nginx.service". Both functions include the cgroups below it, and treat a cgroup
+ * that does not exist, or that contains the caller, as empty.
+ */
+#define PROC_NAME_SIZE 40
+/* Whether a process is in the cgroup; `ret_process` then names one, as in "nginx (PID 812)". */
+bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE]);
+/* Sends SIGTERM, and SIGKILL after `grace_us`. Waits for up to PROC_KILL_GRACE_US after that. */
+void proc_cgroup_terminate(const char *path, uint64_t grace_us);
 
 /* Kills all that descend from a process, in whatever groups; it too, unless it is this one. */
 void proc_kill_tree(pid_t pid);

@@ -2,6 +2,8 @@
 #include "proc/cgroup.h"
 
 #include "include/proc.h"
+#include "util/clock.h"
+#include "util/file.h"
 #include "util/log.h"
 
 #include <dirent.h>
@@ -9,6 +11,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/sched.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -53,14 +56,22 @@ static bool find_cgroup(const char *process, char path[static PATH_MAX])
 	return found;
 }
 
-/* Opens the cgroup of a process. */
-static int open_of(const char *process)
+bool cgroup_path_of(pid_t pid, char ret[static PATH_MAX])
 {
-	char point[PATH_MAX], top[PATH_MAX], own[PATH_MAX], path[LINE_SIZE];
+	char process[16];
+
+	(void)snprintf(process, sizeof process, "%d", (int)pid);
+	return find_cgroup(process, ret);
+}
+
+/* Opens a cgroup by its path as /proc shows it. */
+static int open_path(const char *own)
+{
+	char point[PATH_MAX], top[PATH_MAX], path[LINE_SIZE];
 	size_t n;
 	int fd;
 
-	if (!find_mount(point, top) || !find_cgroup(process, own))
+	if (!find_mount(point, top))
 		return -EOPNOTSUPP;
 	n = strcmp(top, "/") == 0 ? 0 : strlen(top);
 	if (strncmp(own, top, n) != 0) /* it lies outside of what is mounted */
@@ -68,6 +79,14 @@ static int open_of(const char *process)
 	(void)snprintf(path, sizeof path, "%s%s", point, own + n);
 	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	return fd < 0 ? -errno : fd;
+}
+
+/* Opens the cgroup of a process. */
+static int open_of(const char *process)
+{
+	char own[PATH_MAX];
+
+	return find_cgroup(process, own) ? open_path(own) : -EOPNOTSUPP;
 }
 
 int proc_open_cgroup(pid_t process)
@@ -226,13 +245,41 @@ unsigned int cgroup_processes(int home, const char *name, pid_t *ret, unsigned i
 	return k;
 }
 
+void cgroup_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
+			 void *userdata)
+{
+	FILE *processes = open_processes(home, name);
+	int fd = open_file(home, name, ".", O_RDONLY | O_DIRECTORY), pid;
+	DIR *children = fd < 0 ? NULL : fdopendir(fd);
+	const struct dirent *entry;
+
+	while (processes && fscanf(processes, "%d", &pid) == 1) /* NOLINT(cert-err34-c) */
+		if (pid > 0)					/* 0: of another PID namespace */
+			visit(pid, userdata);
+	if (processes)
+		(void)fclose(processes);
+	while (children && (entry = readdir(children)))
+		if (entry->d_type == DT_DIR && entry->d_name[0] != '.')
+			cgroup_each_process(fd, entry->d_name, visit, userdata);
+	if (children)
+		(void)closedir(children);
+	else
+		cleanup_closep(&fd);
+}
+
+bool cgroup_move(int home, const char *name, pid_t pid)
+{
+	_cleanup_close_ int fd = open_file(home, name, "cgroup.procs", O_WRONLY);
+
+	return fd >= 0 && dprintf(fd, "%d", (int)pid) > 0;
+}
+
 bool cgroup_has_left(const char *name, pid_t pid)
 {
-	char process[16], path[PATH_MAX];
+	char path[PATH_MAX];
 	size_t n = strlen(name), length;
 
-	(void)snprintf(process, sizeof process, "%d", (int)pid);
-	if (!find_cgroup(process, path))
+	if (!cgroup_path_of(pid, path))
 		return false;
 	length = strlen(path);
 	return length < n || strcmp(path + length - n, name) != 0;
@@ -273,6 +320,75 @@ void cgroup_remove(int home, const char *name)
 	(void)snprintf(whole, sizeof whole, "%.*s", (int)n, name);
 	if (name[n])
 		(void)unlinkat(home, whole, AT_REMOVEDIR);
+}
+
+/* ---- the cgroup of a systemd unit ---- */
+
+static void remember_first(pid_t pid, void *userdata)
+{
+	pid_t *first = userdata;
+
+	if (!*first)
+		*first = pid;
+}
+
+static void terminate(pid_t pid, void *)
+{
+	(void)kill(pid, SIGTERM);
+	(void)kill(pid, SIGCONT);
+}
+
+static bool wait_until_empty(int events, uint64_t limit_us)
+{
+	ha_time until = ha_time_add(clock_boot(), limit_us);
+	struct pollfd change = {.fd = events, .events = POLLPRI};
+
+	while (cgroup_is_used(events)) {
+		if (ha_time_reached(until, clock_boot()))
+			return false;
+		(void)poll(&change, 1, ha_time_poll_ms(until, clock_boot()));
+	}
+	return true;
+}
+
+/* A cgroup that contains the caller is never a resource's: it has holdfastd in it. */
+static bool contains_self(const char *path)
+{
+	char own[PATH_MAX];
+	size_t n = strcmp(path, "/") == 0 ? 0 : strlen(path);
+
+	return !find_cgroup("self", own) ||
+	       (strncmp(own, path, n) == 0 && (own[n] == '/' || own[n] == '\0'));
+}
+
+bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE])
+{
+	_cleanup_close_ int cgroup = contains_self(path) ? -EINVAL : open_path(path);
+	_cleanup_close_ int events = cgroup < 0 ? cgroup : cgroup_events(cgroup, ".");
+	char file[32], name[16] = "a process";
+	pid_t first = 0;
+
+	if (events < 0 || !cgroup_is_used(events))
+		return false;
+	cgroup_each_process(cgroup, ".", remember_first, &first);
+	(void)snprintf(file, sizeof file, "/proc/%d/comm", (int)first);
+	(void)file_line(file, name, sizeof name);
+	(void)snprintf(ret_process, PROC_NAME_SIZE, "%s (PID %d)", name, (int)first);
+	return true;
+}
+
+void proc_cgroup_terminate(const char *path, uint64_t grace_us)
+{
+	_cleanup_close_ int cgroup = contains_self(path) ? -EINVAL : open_path(path);
+	_cleanup_close_ int events = cgroup < 0 ? cgroup : cgroup_events(cgroup, ".");
+
+	if (events < 0)
+		return;
+	cgroup_each_process(cgroup, ".", terminate, NULL);
+	if (wait_until_empty(events, grace_us))
+		return;
+	cgroup_kill(cgroup, ".");
+	(void)wait_until_empty(events, PROC_KILL_GRACE_US);
 }
 
 /* ---- what a former agent has left elsewhere ---- */

@@ -10,6 +10,7 @@
 
 #include "util/cleanup.h"
 
+#include <limits.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -32,6 +33,13 @@ bool cgroup_is_used(int events);
 unsigned int cgroup_signal(int home, const char *name, int number);
 /* Numbers of processes in it, at most `n`; returns how many. */
 unsigned int cgroup_processes(int home, const char *name, pid_t *ret, unsigned int n);
+/* Calls `visit` for each process in the cgroup and in the cgroups below it. */
+void cgroup_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
+			 void *userdata);
+/* Moves a process into the cgroup. Returns false if the kernel refuses. */
+bool cgroup_move(int home, const char *name, pid_t pid);
+/* The cgroup of a process, as /proc shows it. Returns false if the process is gone. */
+bool cgroup_path_of(pid_t pid, char ret[static PATH_MAX]);
 /* Whether a process is in another cgroup than one of this name. One that ends is where it was. */
 bool cgroup_has_left(const char *name, pid_t pid);
 /* SIGKILL for all of them at once, also in its parts: none escapes by a fork. */

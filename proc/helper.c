@@ -3,6 +3,7 @@
 
 #include "proc/cgroup.h"
 #include "proc/program.h"
+#include "proc/reaper.h"
 #include "util/file.h"
 
 #include <errno.h>
@@ -193,9 +194,11 @@ static int start(struct helper *h, struct process *p, const struct proc_program 
 	p->pid = p->cgroup[0] ? cgroup_fork(h->cgroups, p->cgroup) : fork();
 	if (p->pid < 0)
 		return p->cgroup[0] ? p->pid : -errno;
-	if (p->pid == 0)
-		become(program, parent, p->words, write_fd);
-	return 1;
+	if (p->pid > 0)
+		return 1;
+	if (program->tracked && p->cgroup[0])
+		parent = reaper_interpose(parent, program->ends_with_us, write_fd);
+	become(program, parent, p->words, write_fd);
 }
 
 /* The job of a process ends when its cgroup is empty. False: it is. */
@@ -221,8 +224,8 @@ static void note_members(const struct helper *h, struct process *p)
 	}
 }
 
-/* The cgroup is empty, but not all of its processes have ended: su(1) opens a session, which has
- * another cgroup. */
+/* The cgroup is empty, but not all of its processes have ended: they have moved to another cgroup,
+ * and have no reaper because it was killed or because an older version started them. */
 static bool has_moved(const struct process *p)
 {
 	for (unsigned int i = 0; i < p->n_members; i++) {
@@ -291,8 +294,9 @@ static int order_run(struct helper *h, const struct proc_order *order, char *at,
 	struct proc_program program = {.argv = lists[ORDER_ARGV],
 				       .env = lists[ORDER_ENV],
 				       .secrets = lists[ORDER_SECRETS],
-				       .here = h->work,
+				       .here = h->work ? h->work : order->here,
 				       .whole = order->whole,
+				       .tracked = order->tracked,
 				       .says = order->says,
 				       .ends_with_us = order->ends_with_agent};
 	unsigned int n = 0;
@@ -318,9 +322,12 @@ static void order_signal(struct helper *h, const struct proc_order *order)
 		if (p->job != order->job)
 			continue;
 		p->ended_by_us = true;
-		if (!p->cgroup[0])
+		if (!p->cgroup[0]) {
 			(void)program_signal(p->pid, order->signal);
-		else if (order->signal == SIGKILL)
+			continue;
+		}
+		(void)reaper_reclaim(h->cgroups, p->cgroup, order->signal);
+		if (order->signal == SIGKILL)
 			cgroup_kill(h->cgroups, p->cgroup);
 		else
 			(void)cgroup_signal(h->cgroups, p->cgroup, order->signal);
@@ -376,7 +383,9 @@ static bool program_ended(struct helper *h, struct process *p, const siginfo_t *
 	program_judge(si, p->failure_fd, &p->end);
 	if (p->words >= 0)
 		take_words(p);
-	if (p->cgroup[0])
+	if (p->cgroup[0] && p->whole && proc_is_good(&p->end))
+		p->end.left = reaper_reclaim(h->cgroups, p->cgroup, 0) > 0;
+	else if (p->cgroup[0])
 		p->end.left = cgroup_signal(h->cgroups, p->cgroup, 0) > 0;
 	if (p->ended_by_us || (p->whole && proc_is_good(&p->end)))
 		more = p->cgroup[0] && wait_for_rest(h, p);

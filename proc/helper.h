@@ -27,7 +27,8 @@ struct proc_order {
 	int32_t signal; /* 0: it is a program */
 	uint16_t n[ORDER_LISTS];
 	bool has_input, has_output;
-	bool ends_with_agent, whole, says;
+	bool ends_with_agent, whole, tracked, says;
+	int (*here)(int argc, char **argv); /* valid because the helper is a fork of the agent */
 };
 
 /* When the process of a program has ended, or could not be made. */

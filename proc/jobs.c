@@ -95,6 +95,8 @@ static int send_program(struct proc_jobs *jobs, uint32_t job, const struct proc_
 				   .has_output = program->output > 0,
 				   .ends_with_agent = program->ends_with_us,
 				   .whole = program->whole,
+				   .tracked = program->tracked,
+				   .here = program->here,
 				   .says = program->says};
 	const char *words[WORDS + 1] = {[WORD_NAME] = program->name,
 					[WORD_CGROUP] = program->cgroup ? program->cgroup : "",

@@ -3,6 +3,7 @@
 /* Cgroups: what a program starts in sessions of its own. */
 #include "proc/cgroup.h"
 #include "tests/unit/proc_world.h"
+#include "util/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -180,4 +181,140 @@ TEST(cgroup_whole, setup, teardown)
 	assert_true(run_in(f, "exit 0", true) > 0);
 	wait_answers(f, 4);
 	assert_true(proc_is_good(&f->end) && !f->end.left);
+}
+
+/* ---- tracked programs ---- */
+
+/* A shell command that moves the shell out of the resource's cgroup, as pam_systemd does. */
+static const char *escape(const struct fixture *f)
+{
+	static char command[PATH_MAX];
+
+	(void)snprintf(command, sizeof command, "echo 0 >%s/cgroups/../cgroup.procs", f->dir);
+	return command;
+}
+
+/* Starts `program` as an orphan outside the cgroup, and returns its process ID. */
+static pid_t start_escaped(struct fixture *f, const char *cgroup, const char *program)
+{
+	char script[2 * PATH_MAX];
+
+	(void)snprintf(script, sizeof script,
+		       "rm -f $D/pid; (setsid sh -c '%s; trap \"\" TERM; echo $$ >$D/p; "
+		       "mv $D/p $D/pid; exec env -i %s 1000' &); "
+		       "while ! [ -e $D/pid ]; do sleep 0.01; done",
+		       escape(f), program);
+	assert_true(run_with(f, script, (struct proc_program){.cgroup = cgroup, .tracked = true}) >
+		    0);
+	wait_answers(f, f->answers + 1);
+	assert_true(proc_is_good(&f->end) && f->end.left);
+	return atoi(content(f, "pid"));
+}
+
+/* Runs a stop that does nothing. */
+static void stop_tracked(struct fixture *f, const char *cgroup)
+{
+	unsigned int answers = f->answers + 1;
+	int job = run_with(f, "exit 0",
+			   (struct proc_program){.cgroup = cgroup, .whole = true, .tracked = true});
+
+	assert_true(job > 0);
+	wait_answers(f, answers);
+	assert_true(proc_is_good(&f->end));
+}
+
+/* Case ocf-1. The stop also works after a restart of the daemon, and spares other resources. */
+TEST(cgroup_escaped, setup, teardown)
+{
+	struct fixture *f = *state;
+	pid_t server, neighbour;
+	int watch;
+
+	if (!has_cgroups(f))
+		skip();
+	server = start_escaped(f, "db", "sleep");
+	neighbour = start_escaped(f, "web", "sleep");
+	f->jobs = proc_jobs_free(f->jobs);
+	assert_int_equal(proc_jobs_new(f->event, 0, f->dir, &f->jobs), 0);
+	watch = proc_job_watch(f->jobs, "web", done, f);
+	stop_tracked(f, "db");
+	assert_int_not_equal(f->job, watch);
+	assert_true(f->end.left);
+	assert_false(alive(server));
+	assert_true(alive(neighbour));
+	assert_int_equal(kill(neighbour, SIGKILL), 0);
+	wait_answers(f, f->answers + 1);
+	assert_int_equal(f->job, watch);
+	assert_false(f->end.left);
+}
+
+TEST(cgroup_shared_helper, setup, teardown)
+{
+	struct fixture *f = *state;
+	char command[128], path[64], name[32] = "";
+	pid_t helper;
+
+	if (!has_cgroups(f))
+		skip();
+	(void)snprintf(command, sizeof command, "ln -s /bin/sleep %s/aardvark-dns", f->dir);
+	assert_int_equal(system(command), 0);
+	helper = start_escaped(f, "db", "$D/aardvark-dns");
+	(void)snprintf(path, sizeof path, "/proc/%d/comm", (int)helper);
+	while (file_line(path, name, sizeof name) && strcmp(name, "aardvark-dns") != 0)
+		(void)usleep(1000);
+	stop_tracked(f, "db");
+	assert_false(f->end.left);
+	assert_true(alive(helper));
+	assert_int_equal(kill(helper, SIGKILL), 0);
+}
+
+/* The proxy and the reaper do not change how a program ends. */
+TEST(cgroup_tracked_ends, setup, teardown)
+{
+	const struct proc_program tracked = {.cgroup = "db", .tracked = true, .ends_with_us = true};
+	struct proc_program missing = tracked;
+	struct fixture *f = *state;
+	ha_time until = ha_time_add(clock_boot(), PATIENCE_US);
+
+	if (!has_cgroups(f))
+		skip();
+	assert_true(run_with(f, "kill -0 -$$ && exit 7", tracked) > 0);
+	wait_answers(f, 1);
+	assert_true(f->end.how == PROC_EXITED && f->end.code == 7 && !f->end.left);
+	assert_true(run_with(f, "kill -HUP $$", tracked) > 0);
+	wait_answers(f, 2);
+	assert_true(f->end.how == PROC_SIGNALLED && f->end.code == SIGHUP);
+	missing.name = "missing";
+	missing.argv = (char *[]){"/nonexistent", NULL};
+	assert_true(start(f, &missing) > 0);
+	wait_answers(f, 3);
+	assert_int_equal(f->end.how, PROC_NOT_RUN);
+	assert_true(run_with(f, "sleep 1000 & echo $! >$D/p; mv $D/p $D/pid; wait", tracked) > 0);
+	wait_file(f, "pid");
+	f->jobs = proc_jobs_free(f->jobs);
+	while (alive(atoi(content(f, "pid"))))
+		assert_true(usleep(1000) == 0 && ha_time_before(clock_boot(), until));
+	assert_int_equal(proc_jobs_new(f->event, 0, f->dir, &f->jobs), 0);
+	stop_tracked(f, "db");
+}
+
+/* What a systemd unit leaves in its cgroup. The cgroup of the caller is never a unit's. */
+TEST(cgroup_of_unit, setup, teardown)
+{
+	struct fixture *f = *state;
+	char path[PATH_MAX], process[PROC_NAME_SIZE];
+
+	if (!has_cgroups(f))
+		skip();
+	assert_true(run_in(f, "trap '' TERM; " LEFT "exit 0", false) > 0);
+	wait_answers(f, 1);
+	assert_true(cgroup_path_of(getpid(), path));
+	assert_false(proc_cgroup_is_populated(path, process));
+	assert_true(cgroup_path_of(atoi(content(f, "pid")), path));
+	assert_true(proc_cgroup_is_populated(path, process));
+	assert_non_null(strstr(process, content(f, "pid")));
+	proc_cgroup_terminate(path, 1000);
+	assert_true(run_in(f, "exit 0", true) > 0); /* removes the cgroup */
+	wait_answers(f, 2);
+	assert_false(f->end.left);
 }
