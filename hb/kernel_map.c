@@ -326,14 +326,41 @@ void hb_kernel_unmute(struct hb_kernel *kernel, int family, const void *ip)
 	}
 }
 
+void hb_kernel_retire(struct hb_kernel *kernel, int family, const void *ip)
+{
+	uint8_t key[16];
+	struct kernel_address *a = make_key(family, ip, key) ? find_address(kernel, key) : NULL;
+
+	if (a && !a->muted)
+		a->ours = false;
+}
+
+unsigned int hb_kernel_prune_except(struct hb_kernel *kernel,
+				    bool (*keep)(int family, const void *ip, void *userdata),
+				    void *userdata)
+{
+	static const uint8_t mapped[12] = {[10] = 0xff, 0xff};
+	unsigned int kept = 0;
+
+	for (unsigned int i = kernel->n_addresses; i-- > 0;) {
+		struct kernel_address *a = &kernel->address[i];
+		bool v4 = memcmp(a->key, mapped, sizeof mapped) == 0;
+
+		if (a->ours)
+			continue;
+		if (keep && keep(v4 ? AF_INET : AF_INET6, v4 ? a->key + 12 : a->key, userdata))
+			kept++;
+		else
+			unprotect(kernel, a);
+	}
+	return kept;
+}
+
 unsigned int hb_kernel_prune(struct hb_kernel *kernel)
 {
 	unsigned int before = kernel->n_addresses;
 
-	for (unsigned int i = before; i-- > 0;) {
-		if (!kernel->address[i].ours)
-			unprotect(kernel, &kernel->address[i]);
-	}
+	(void)hb_kernel_prune_except(kernel, NULL, NULL);
 	return before - kernel->n_addresses;
 }
 

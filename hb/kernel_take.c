@@ -203,9 +203,11 @@ static void end_lease(int fd)
 	(void)munmap(s, sizeof *s);
 }
 
-static int forget_hook(const struct kernel_hook *hook, void *, char error[HB_ERROR_SIZE])
+static int forget_hook(const struct kernel_hook *hook, void *addresses_too,
+		       char error[HB_ERROR_SIZE])
 {
 	int id = kernel_hook_query(hook), r;
+	unsigned int most = *(const bool *)addresses_too ? KERNEL_ADDRESSES_MAX : 0;
 	struct maps maps;
 	uint8_t key[16];
 
@@ -215,8 +217,7 @@ static int forget_hook(const struct kernel_hook *hook, void *, char error[HB_ERR
 	if (r >= 0 && maps.usable)
 		end_lease(maps.state_fd);
 	/* The hints of the addresses may stay: they only cost a look. */
-	for (unsigned int i = 0; r >= 0 && i < KERNEL_ADDRESSES_MAX && maps.addresses_fd >= 0;
-	     i++) {
+	for (unsigned int i = 0; r >= 0 && i < most && maps.addresses_fd >= 0; i++) {
 		if (bpf_map_get_next_key(maps.addresses_fd, NULL, key) < 0)
 			break;
 		if (bpf_map_delete_elem(maps.addresses_fd, key) < 0)
@@ -227,11 +228,21 @@ static int forget_hook(const struct kernel_hook *hook, void *, char error[HB_ERR
 	return r < 0 ? kernel_error(error, r, "cannot change the maps of a former holdfastd") : 0;
 }
 
-int hb_kernel_forget(char error[HB_ERROR_SIZE])
+static int forget(bool addresses_too, char error[HB_ERROR_SIZE])
 {
 	int r;
 
 	kernel_error_begin();
-	r = kernel_hooks_each(forget_hook, NULL, error);
+	r = kernel_hooks_each(forget_hook, &addresses_too, error);
 	return r < 0 ? r : 0;
+}
+
+int hb_kernel_forget(char error[HB_ERROR_SIZE])
+{
+	return forget(true, error);
+}
+
+int hb_kernel_end_lease(char error[HB_ERROR_SIZE])
+{
+	return forget(false, error);
 }

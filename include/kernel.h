@@ -91,6 +91,8 @@ _must_check_ int hb_kernel_detach(char error[HB_ERROR_SIZE]);
 /* An agent has ended and its floating IPs are removed: the programs that stay attached forget these
  * addresses and the lease, and go on with the rest. Needs no struct hb_kernel. */
 _must_check_ int hb_kernel_forget(char error[HB_ERROR_SIZE]);
+/* The same, but the addresses stay filtered, because services of their groups may still run. */
+_must_check_ int hb_kernel_end_lease(char error[HB_ERROR_SIZE]);
 
 /* An agent's new life begins: peers are told this incarnation, and are answered from now on. */
 void hb_kernel_begin(struct hb_kernel *kernel, uint64_t incarnation);
@@ -135,9 +137,15 @@ void hb_kernel_unprotect(struct hb_kernel *kernel, int family, const void *ip);
  * above. */
 _must_check_ int hb_kernel_mute(struct hb_kernel *kernel, int family, const void *ip);
 void hb_kernel_unmute(struct hb_kernel *kernel, int family, const void *ip);
-/* Takes out what a former agent protected and this one did not: to be called when its leftovers
- * were removed from the interfaces. Returns the number. */
+/* The address has left its interface, but stays protected until it is pruned. */
+void hb_kernel_retire(struct hb_kernel *kernel, int family, const void *ip);
+/* Takes out what a former agent protected and this one did not, and what was retired: to be called
+ * when these addresses were removed from the interfaces. Returns the number. */
 unsigned int hb_kernel_prune(struct hb_kernel *kernel);
+/* The same, except for the addresses for which `keep` returns true. Returns how many those are. */
+unsigned int hb_kernel_prune_except(struct hb_kernel *kernel,
+				    bool (*keep)(int family, const void *ip, void *userdata),
+				    void *userdata);
 
 /*
  * Units under lease (rule K18). hb_kernel_offer() gives the program a name in a BPF file system, in
