@@ -67,6 +67,8 @@ struct net_fip_config {
 	uint32_t lifetime_s;
 	char **uplinks;		  /* interfaces that lead to it; NULL: its own */
 	uint64_t link_timeout_us; /* without a link for so long, its group goes; 0: never */
+	/* The node's own connections use this address, to its subnet and by the default route. */
+	bool source;
 	/* Copied when the address is started. */
 	struct net_route *routes;
 	uint8_t n_routes;
@@ -277,6 +279,18 @@ char *net_route_format(char buf[static NET_ROUTE_STRLEN], const struct net_route
  * have them; and all routes and rules of ours that none of those held here has. Returns how many
  * addresses were removed, -errno if something may remain. */
 _must_check_ int net_clean(struct net *net, const struct net_fip_config *list, size_t n);
+/* An address on an interface of this node. */
+struct net_local_address {
+	int family;		     /* AF_INET or AF_INET6 */
+	char text[INET6_ADDRSTRLEN]; /* as inet_ntop(3) writes it */
+	int link;		     /* interface index */
+	bool permanent;		     /* it has no lifetime, unlike those from DHCP or SLAAC */
+	bool link_local;
+	bool floating; /* it carries NET_ADDRESS_PROTO */
+};
+/* Asks the kernel for all addresses, and needs no struct net. Returns their number, or -errno. The
+ * caller frees *ret_list, which may be NULL if there are none. */
+_must_check_ int net_list_addresses(struct net_local_address **ret_list);
 /* Whether this kernel keeps NET_ADDRESS_PROTO: then an address without it is none of ours. */
 bool net_keeps_marks(struct net *net);
 

@@ -144,13 +144,16 @@ int remove_row(struct net *net, const struct net_address *row, bool current)
 {
 	bool promote = row->ip.family == AF_INET && row->prefix < 32 &&
 		       (!current || table_has_dependents(&net->table, row));
+	struct saved_routes routes;
 	struct net_link link;
 	int r;
 
 	if (promote)
 		promote = netlink_link_get(&net->netlink, row->link, &link) >= 0 && !link.promote &&
 			  netlink_link_set_promote(&net->netlink, row->link, true) >= 0;
+	foreign_routes_save(net, &row->ip, &routes);
 	r = netlink_address_delete(&net->netlink, row);
+	foreign_routes_restore(net, &routes);
 	if (promote) {
 		int restored = netlink_link_set_promote(&net->netlink, row->link, false);
 
@@ -232,6 +235,7 @@ static void forget_adding(struct net *net, const struct fip *f)
 
 int net_fip_stop(struct net *net, uint16_t fip)
 {
+	const unsigned int restored = net->routes_restored;
 	struct fip *f;
 	int r;
 
@@ -250,6 +254,12 @@ int net_fip_stop(struct net *net, uint16_t fip)
 	r = f->address.link ? remove_address(net, f->address.link, &f->address.ip) : 0;
 	if (r < 0)
 		return r;
+	if (net->routes_restored != restored && net_has_room(net)) {
+		snprintf(net_push(net, f, NET_EVENT_ROUTE_BACK, 0), NET_TEXT_SIZE,
+			 "restored %u of the node's routes, which had this address as their source",
+			 net->routes_restored - restored);
+		net->unfinished = true; /* so that the event is fetched */
+	}
 	*f = (struct fip){.state = FIP_IDLE};
 	return 0;
 }
@@ -822,6 +832,8 @@ static ha_time state_deadline(const struct fip *f)
 		at = ha_time_min(at, f->rival.at);
 	if (f->routes_due)
 		at = ha_time_min(at, f->routes_at);
+	if (f->config.source)
+		at = ha_time_min(at, f->source_at);
 	return ha_time_min(at, f->announce_at);
 }
 

@@ -102,6 +102,7 @@ struct fip {
 	bool routes_renew;
 	char routes_why[NET_TEXT_SIZE]; /* which one is missing, and why; "": none */
 	ha_time routes_at;
+	ha_time source_at; /* the routes of the key `source` are derived again then */
 };
 
 /* A fip_step() or a claim gives at most this many events. */
@@ -112,7 +113,10 @@ struct fip {
 struct routes {
 	struct net_route *list;
 	uint8_t n;
+	uint8_t configured; /* the routes of the key `source` follow; `list` has room for them */
 };
+#define SOURCE_ROUTES 2 /* to the subnet, and the default route */
+#define SOURCE_WORDS  8
 
 /* A host that the kernel has talked to on the interface of a floating IP. */
 struct neighbour {
@@ -172,6 +176,10 @@ struct net {
 	uint16_t adding[NET_FIPS_MAX]; /* the floating IPs in FIP_ADDING, in their order */
 	size_t n_adding;
 	struct routes routes[NET_FIPS_MAX];
+	/* Of a large routing table: a bit for each hash of a source address that its routes have. */
+	uint64_t route_sources[SOURCE_WORDS];
+	ha_time route_sources_until;
+	unsigned int routes_restored; /* by foreign_routes_restore(), in total */
 	struct net_event events[EVENTS_SIZE];
 	bool dropped[EVENTS_SIZE]; /* taken back by a stop */
 	size_t events_at, events_n;
@@ -263,6 +271,20 @@ void routes_look(struct net *net, bool only_missing);
 void routes_step(struct net *net, struct fip *f, ha_time now);
 /* Removes all routes and rules of ours that no floating IP that is held here has. */
 _must_check_ int routes_clean(struct net *net);
+
+/* foreign_routes.c */
+struct saved_routes {
+	struct net_ip address;
+	struct nlmsghdr **list;
+	size_t n;
+	uint64_t sources[SOURCE_WORDS];
+};
+/* Before `ip` is removed: saves the routes of others that have it as their source. */
+void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_routes *ret);
+/* Afterwards: adds those that the kernel has deleted, without that source, and frees the list. */
+void foreign_routes_restore(struct net *net, struct saved_routes *saved);
+/* The routes that make `f` the source address. Returns their number, or -errno. */
+int foreign_routes_for_source(const struct fip *f, struct net_route ret[static SOURCE_ROUTES]);
 
 /* fip.c */
 /*

@@ -85,14 +85,14 @@ static int monitor_open(struct nl_sock **ret)
 	return 0;
 }
 
-int netlink_open(struct netlink *ret)
+static int open_sockets(bool listen, struct netlink *ret)
 {
 	struct netlink n = {0};
 	int r;
 
 	n.buffer = malloc(BUFFER_SIZE);
 	r = n.buffer ? request_open(&n.request) : -ENOMEM;
-	if (r >= 0)
+	if (r >= 0 && listen)
 		r = monitor_open(&n.monitor);
 	if (r < 0) {
 		netlink_close(&n);
@@ -100,6 +100,16 @@ int netlink_open(struct netlink *ret)
 	}
 	*ret = n;
 	return 0;
+}
+
+int netlink_open(struct netlink *ret)
+{
+	return open_sockets(true, ret);
+}
+
+int netlink_open_requests(struct netlink *ret)
+{
+	return open_sockets(false, ret);
 }
 
 void netlink_close(struct netlink *n)
@@ -581,6 +591,83 @@ int netlink_dump_routes(struct netlink *n, const struct net_route *like, netlink
 	r = netlink_dump(n, msg, fn, arg);
 	/* There is no such table; or no such family, as with ipv6.disable=1. */
 	return r == -ENOENT || r == -EAFNOSUPPORT ? 0 : r;
+}
+
+/* An unfinished dump blocks its socket, so the scan has a socket of its own. */
+int netlink_scan_routes(int family, uint32_t table, netlink_fn fn, void *arg)
+{
+	struct rtmsg body = {.rtm_family = (uint8_t)family, .rtm_type = RTN_UNICAST};
+	_cleanup_msg_ struct nl_msg *msg =
+		new_message(RTM_GETROUTE, NLM_F_REQUEST | NLM_F_DUMP, &body, sizeof body);
+	_cleanup_(netlink_close) struct netlink n = {0};
+	struct answer answer = {.fn = fn, .arg = arg};
+	int r = msg && put_u32(msg, RTA_TABLE, table) >= 0 ? netlink_open_requests(&n) : -ENOMEM;
+	int count = 0;
+
+	if (r < 0)
+		return r;
+	if (send(nl_socket_get_fd(n.request), nlmsg_hdr(msg), nlmsg_hdr(msg)->nlmsg_len, 0) < 0)
+		return -errno;
+	while (!answer.done && answer.result == 0 && count < NETLINK_SCAN_MAX) {
+		struct nlmsghdr *h = (struct nlmsghdr *)n.buffer;
+		int size = take_datagram(&n);
+
+		if (size < 0)
+			return size;
+		for (; nlmsg_ok(h, size); h = nlmsg_next(h, &size), count++) {
+			h->nlmsg_flags &= (uint16_t)~NLM_F_DUMP_INTR; /* tables keep changing */
+			take_message(&answer, h);
+		}
+	}
+	return answer.result < 0 && answer.result != -ENOENT ? answer.result : count;
+}
+
+/* The kernel reports flags such as RTNH_F_LINKDOWN, and refuses them in a request. */
+static void clear_state(struct nlattr *multipath)
+{
+	struct rtnexthop *hop = nla_data(multipath);
+
+	for (int left = nla_len(multipath); left >= (int)sizeof *hop && RTNH_OK(hop, left);
+	     hop = RTNH_NEXT(hop)) {
+		hop->rtnh_flags &= RTNH_F_ONLINK;
+		left -= (int)RTNH_ALIGN(hop->rtnh_len);
+	}
+}
+
+/* A route that uses a nexthop object is reported with the contents of that object as well. */
+static bool is_next_hop(int type)
+{
+	return type == RTA_OIF || type == RTA_GATEWAY || type == RTA_VIA || type == RTA_MULTIPATH ||
+	       type == RTA_ENCAP || type == RTA_ENCAP_TYPE;
+}
+
+int netlink_route_copy(struct netlink *n, const struct nlmsghdr *message,
+		       const struct net_ip *source)
+{
+	const bool object =
+		nlmsg_find_attr((struct nlmsghdr *)message, sizeof(struct rtmsg), RTA_NH_ID);
+	_cleanup_msg_ struct nl_msg *msg = NULL;
+	struct nlattr *attribute;
+	struct rtmsg body;
+	int left;
+
+	memcpy(&body, nlmsg_data(message), sizeof body);
+	body.rtm_flags &= object ? 0 : RTNH_F_ONLINK;
+	msg = new_message(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_ACK, &body, sizeof body);
+	if (!msg || (source && put_bytes(msg, RTA_PREFSRC, source->bytes, 4) < 0))
+		return -ENOMEM;
+	nlmsg_for_each_attr(attribute, message, sizeof body, left)
+	{
+		int type = nla_type(attribute);
+
+		if (type != RTA_PREFSRC && !(object && is_next_hop(type)) &&
+		    nla_put(msg, attribute->nla_type, nla_len(attribute), nla_data(attribute)) < 0)
+			return -EMSGSIZE;
+	}
+	attribute = nlmsg_find_attr(nlmsg_hdr(msg), sizeof body, RTA_MULTIPATH);
+	if (attribute)
+		clear_state(attribute);
+	return netlink_request(n, msg, NULL, NULL);
 }
 
 int netlink_filter_routes(int fd)

@@ -32,6 +32,8 @@ struct netlink {
 typedef int (*netlink_fn)(const struct nlmsghdr *message, void *arg);
 
 _must_check_ int netlink_open(struct netlink *ret);
+/* The same without the listening socket. */
+_must_check_ int netlink_open_requests(struct netlink *ret);
 /* An all-zero `n` is closed. */
 void netlink_close(struct netlink *n);
 int netlink_monitor_fd(const struct netlink *n);
@@ -79,12 +81,32 @@ _must_check_ int netlink_route_delete(struct netlink *n, const struct net_route 
  * that it has, and tells only ours. */
 _must_check_ int netlink_dump_routes(struct netlink *n, const struct net_route *like, netlink_fn fn,
 				     void *arg);
+/* A unicast route of any origin. */
+struct net_kernel_route {
+	struct net_route route;
+	int link; /* 0: `route` does not describe its next hop, as with several gateways */
+	uint8_t protocol;
+	bool on_link; /* its scope is link or host */
+};
+/*
+ * Calls `fn` for the unicast routes of `family` in `table` (0: all tables), never with NULL. A
+ * router may have a million routes, so the scan ends after about NETLINK_SCAN_MAX of them. Returns
+ * how many were read, or -errno.
+ */
+#define NETLINK_SCAN_MAX   10000
+#define NETLINK_SCAN_SMALL 200 /* a scan of fewer routes costs no more than any other request */
+int netlink_scan_routes(int family, uint32_t table, netlink_fn fn, void *arg);
+/* Adds the IPv4 route of `message`, which a scan has given, with `source` (NULL: none). -errno. */
+_must_check_ int netlink_route_copy(struct netlink *n, const struct nlmsghdr *message,
+				    const struct net_ip *source);
 /* Of all that is said about routes the listening socket only hears that one of ours is gone: a
  * router may have a million, and they change all the time. */
 _must_check_ int netlink_filter_routes(int fd);
 
 /* Pure. -EBADMSG: broken; -ENOMSG: not about what we look after. */
 _must_check_ int netlink_parse_route(const struct nlmsghdr *message, struct net_route *ret);
+_must_check_ int netlink_parse_kernel_route(const struct nlmsghdr *message,
+					    struct net_kernel_route *ret);
 _must_check_ int netlink_parse_address(const struct nlmsghdr *message, struct net_address *ret);
 _must_check_ int netlink_parse_link(const struct nlmsghdr *message, struct net_link *ret);
 /* The nth alternative name of a link, from 0, good as long as the message. NULL: no more. */

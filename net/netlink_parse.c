@@ -304,3 +304,32 @@ int netlink_parse_route(const struct nlmsghdr *message, struct net_route *ret)
 	*ret = r;
 	return 0;
 }
+
+int netlink_parse_kernel_route(const struct nlmsghdr *message, struct net_kernel_route *ret)
+{
+	struct net_kernel_route r = {0};
+	struct nlattr *tb[RTA_ENCAP + 1];
+	struct rtmsg body;
+	uint32_t link = 0;
+
+	if (!split(message, &body, sizeof body, tb, RTA_ENCAP))
+		return -EBADMSG;
+	if (message->nlmsg_type != RTM_NEWROUTE || body.rtm_type != RTN_UNICAST ||
+	    body.rtm_flags & RTM_F_CLONED ||
+	    (body.rtm_family != AF_INET && body.rtm_family != AF_INET6))
+		return -ENOMSG;
+	if (body.rtm_dst_len > net_ip_bits(body.rtm_family))
+		return -EBADMSG;
+	r.route.to = read_prefix(tb[RTA_DST], body.rtm_family, body.rtm_dst_len);
+	r.route.table = body.rtm_table;
+	(void)read_u32(tb[RTA_TABLE], &r.route.table);
+	(void)read_u32(tb[RTA_PRIORITY], &r.route.metric);
+	read_route(tb, &body, &r.route);
+	if (!tb[RTA_VIA] && !tb[RTA_ENCAP] && !body.rtm_src_len && !body.rtm_tos)
+		(void)read_u32(tb[RTA_OIF], &link);
+	r.link = (int)link;
+	r.protocol = body.rtm_protocol;
+	r.on_link = body.rtm_scope >= RT_SCOPE_LINK;
+	*ret = r;
+	return 0;
+}

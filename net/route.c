@@ -16,6 +16,7 @@
 #define METRIC_V6     128	   /* better than what the kernel and others add by themselves */
 #define RULE_PRIORITY 30000	   /* before the main table */
 #define PACE_US	      USEC_PER_SEC /* who keeps removing one keeps us no busier than that */
+#define SOURCE_US     (5 * USEC_PER_SEC) /* changes of the routes of others are not reported */
 #define TEXT_SHOWN    50
 
 /* ---- what the kernel is told ---- */
@@ -204,8 +205,8 @@ int routes_keep(struct net *net, const struct fip *f, const struct net_fip_confi
 	struct net_route *list = NULL;
 	uint32_t priority = RULE_PRIORITY;
 
-	if (config->n_routes) {
-		list = calloc(config->n_routes, sizeof *list);
+	if (config->n_routes || config->source) {
+		list = calloc((size_t)config->n_routes + SOURCE_ROUTES, sizeof *list);
 		if (!list)
 			return -ENOMEM;
 	}
@@ -215,13 +216,47 @@ int routes_keep(struct net *net, const struct fip *f, const struct net_fip_confi
 			list[i].metric = priority++;
 	}
 	free(routes->list);
-	*routes = (struct routes){.list = list, .n = config->n_routes};
+	*routes = (struct routes){
+		.list = list, .n = config->n_routes, .configured = config->n_routes};
 	return 0;
+}
+
+/* Rule G36: derives the routes of the key `source` from those of the node, and removes the ones
+ * that no longer follow from them. Returns whether there is a new one. */
+static bool derive_source(struct net *net, struct fip *f)
+{
+	struct routes *routes = &net->routes[f - net->fips];
+	struct net_route old[SOURCE_ROUTES], fresh[SOURCE_ROUTES];
+	int n = f->config.source ? foreign_routes_for_source(f, fresh) : -ENOENT;
+	int n_old = routes->n - routes->configured;
+	bool added = false;
+
+	if (n < 0)
+		return false;
+	for (int i = 0; i < n; i++) {
+		const struct net_route route = complete(net, f, &fresh[i]);
+
+		added |= !has(net, f, &route);
+	}
+	memcpy(old, routes->list + routes->configured, sizeof old);
+	memcpy(routes->list + routes->configured, fresh, (size_t)n * sizeof *fresh);
+	routes->n = (uint8_t)(routes->configured + n);
+	for (int i = 0; i < n_old; i++) {
+		const struct net_route route = complete(net, f, &old[i]);
+		/* is_same() ignores the gateway of an IPv6 route */
+		bool moved = !same_prefix(&old[i].via, &routes->list[routes->configured + i].via);
+
+		if (moved || !has(net, f, &route))
+			take_away(net, f, &old[i]);
+		added |= moved;
+	}
+	return added;
 }
 
 int routes_begin(struct net *net, struct fip *f, char ret_text[NET_TEXT_SIZE])
 {
 	f->routes_due = f->routes_renew = false;
+	(void)derive_source(net, f);
 	for_each_route(r, net, f)
 	{
 		int k = put(net, f, r, true);
@@ -253,7 +288,7 @@ void routes_look(struct net *net, bool only_missing)
 	for (size_t i = 0; i < net->fips_used; i++) {
 		struct fip *f = &net->fips[i];
 
-		if (!net->routes[i].n || f->state != FIP_HELD)
+		if (!net->routes[i].list || f->state != FIP_HELD)
 			continue;
 		f->routes_due |= !only_missing;
 		if (f->routes_why[0])
@@ -264,11 +299,18 @@ void routes_look(struct net *net, bool only_missing)
 void routes_step(struct net *net, struct fip *f, ha_time now)
 {
 	const struct net_route *back = NULL, *missing = NULL;
-	const bool known = f->routes_renew && !f->routes_why[0]; /* the address had its event */
+	bool known;
 	int error = 0;
 
+	if (f->config.source && (ha_time_reached(f->source_at, now) ||
+				 (f->routes_due && ha_time_reached(f->routes_at, now)))) {
+		f->source_at = ha_time_add(now, SOURCE_US);
+		if (derive_source(net, f))
+			routes_renew(f);
+	}
 	if (!f->routes_due || !ha_time_reached(f->routes_at, now))
 		return;
+	known = f->routes_renew && !f->routes_why[0]; /* the address had its event */
 	for_each_route(r, net, f)
 	{
 		int k = put(net, f, r, f->routes_renew);
@@ -311,7 +353,9 @@ static int change_routes(struct net *net, uint16_t fip, const struct net_fip_con
 		net->routes[fip] = old;
 		return k;
 	}
+	f->config.source = config->source;
 	if (f->state == FIP_HELD) { /* the new ones first, so that none is missing in between */
+		(void)derive_source(net, f);
 		routes_renew(f);
 		for_each_route(r, net, f) if (put(net, f, r, true) < 0) f->routes_due =
 			true; /* and told, when it is tried again */

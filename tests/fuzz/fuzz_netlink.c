@@ -11,6 +11,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	struct net_address address;
 	char text[NET_ROUTE_STRLEN];
 	struct nlmsghdr *message;
+	struct net_kernel_route any;
 	struct net_route route;
 	struct net_link link;
 	const char *name;
@@ -37,6 +38,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		assert(route.to.length <= net_ip_bits(route.to.family));
 		assert(strlen(net_route_format(text, &route)) < sizeof text);
 	}
+	if (netlink_parse_kernel_route(message, &any) >= 0)
+		assert(any.route.to.length <= net_ip_bits(any.route.to.family));
 	free(message);
 	return 0;
 }

@@ -304,3 +304,100 @@ int main(void)
 		return 77;
 	return tests_run(NULL, NULL);
 }
+
+/* ---- the routes of the node (rule G36) ---- */
+
+/* Case ocf-3: what IPsrcaddr does, and other forms of routes with the floating IP as source. */
+TEST(removal_keeps_routes, world_setup, world_teardown)
+{
+	struct world *w = *state;
+	PLAN(plan, V4, "10.7.0.0/16 via 10.0.0.2");
+
+	give_addresses(w);
+	for (int prefix = 24; prefix <= 32; prefix += 8) {
+		plan.config.prefix = (uint8_t)prefix;
+		start(w, 0, &plan);
+		shell("ip -batch - <<E\n"
+		      "route replace 10.0.0.0/24 dev left proto kernel src " V4 "\n"
+		      "route replace default via 10.0.0.2 dev left onlink src " V4 " mtu 1400\n"
+		      "route replace 10.1.0.0/16 dev left src " V4 " metric 5\n"
+		      "route replace 10.2.0.0/16 via 10.1.0.1 src " V4 "\n"
+		      "route replace 10.3.0.0/16 src " V4
+		      " nexthop via 10.0.0.2 nexthop via 10.0.0.3\n"
+		      "route replace default via 10.0.0.3 src " V4 " table 7\nE");
+		w->log_n = 0;
+		assert_int_equal(net_fip_stop(w->net, 0), 0);
+		assert_true(shows("route",
+				  "10.0.0.0/24 dev left proto kernel scope link src 10.0.0.1"));
+		assert_true(shows("route", "default via 10.0.0.2 dev left onlink mtu 1400"));
+		assert_true(shows("route", "10.1.0.0/16 dev left scope link metric 5"));
+		assert_true(shows("route", "10.2.0.0/16 via 10.1.0.1 dev left"));
+		assert_true(shows("route show 10.3.0.0/16", "nexthop via 10.0.0.3"));
+		assert_false(shows("route", V4) || shows("route", "10.7.0.0"));
+		assert_true(succeeds("[ $(ip route show table 7 | wc -l) = 1 ]"));
+		await(w, 0, NET_EVENT_ROUTE_BACK, 0);
+	}
+}
+
+/* The subnet of a floating IP goes with it if the node has no address there. The routes of a link
+ * without carrier are restored too, and those of IPv6 stay by themselves. */
+TEST(removal_keeps_only_routes_of_the_node, world_setup, world_teardown)
+{
+	struct world *w = *state;
+	PLAN(alone, "10.5.0.99", "10.7.0.0/16 via 10.0.0.2");
+	PLAN(v6, V6, "2001:db8::/32 via fd00::2");
+
+	give_addresses(w);
+	alone.config.prefix = 24;
+	start(w, 0, &alone);
+	start(w, 1, &v6);
+	shell("ip route add default via 10.0.0.2 src 10.5.0.99");
+	WAIT_FOR(succeeds("ip route add default via fd00::2 src " V6 " 2>/dev/null"));
+	shell_there(w, "ip link set right down");
+	WAIT_FOR(shows("route", "linkdown"));
+	assert_int_equal(net_fip_stop(w->net, 0), 0);
+	assert_int_equal(net_fip_stop(w->net, 1), 0);
+	assert_false(shows("route", "10.5.0."));
+	assert_true(shows("route", "default via 10.0.0.2"));
+	assert_true(shows("-6 route", "default via fd00::2"));
+}
+
+/* The key `source` adds routes of its own, and follows a change of the gateway. */
+TEST(source_address, world_setup, world_teardown)
+{
+	static const struct {
+		const char *ip, *own, *far, *gateway, *next;
+	} families[] = {{V4, "10.0.0.1", "8.8.8.8", "10.0.0.2", "10.0.0.3"},
+			{V6, "fd00::1", "2003::1", "fd00::2", "fd00::3"}};
+	struct world *w = *state;
+
+	give_addresses(w);
+	EACH (f, families) {
+		struct net_fip_config config = config_of(f->ip);
+		char *get = strdupa(text_of("route get %s", f->far));
+		char *near = strdupa(text_of("route get %s", f->next));
+		char *source = strdupa(text_of("src %s ", f->ip));
+
+		shell("ip route add default via %s dev left onlink metric 100", f->gateway);
+		config.source = true;
+		assert_int_equal(net_fip_start(w->net, 0, &config, true, clock_boot()), 0);
+		take_events(w);
+		assert_true(shows(get, source) && shows(near, source));
+		shell("ip route del default via %s proto boot metric 100 && "
+		      "ip route append default via %s metric 100",
+		      f->gateway, f->next);
+		w->net->fips[0].source_at = HA_TIME_ZERO;
+		run_for(w, 5);
+		await_shown(w, get, strdupa(text_of("via %s ", f->next)));
+		await_shown(w, get, source);
+		config.source = false;
+		assert_int_equal(net_fip_change(w->net, 0, &config, clock_boot()), 0);
+		assert_false(shows(get, source) || shows(near, source));
+		config.source = true;
+		assert_int_equal(net_fip_change(w->net, 0, &config, clock_boot()), 0);
+		assert_true(shows(get, source));
+		assert_int_equal(net_fip_stop(w->net, 0), 0);
+		assert_true(shows(get, text_of("src %s ", f->own)));
+		assert_false(shows("route", "proto 72") || shows("-6 route", "proto 72"));
+	}
+}

@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Routes that Holdfast did not add (rule G36): they survive the removal of a floating IP that they
+ * name as their source, and they are the model for the routes of the key `source`.
+ */
+#include "net/internal.h"
+
+#include "util/clock.h"
+
+#include <errno.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+
+/* The result of a scan is reused for this multiple of the time that the scan took, so that removing
+ * hundreds of addresses on a router does not read its table hundreds of times. */
+#define REUSE_FACTOR 10
+
+/* ---- routes that name a floating IP as their source ---- */
+
+static unsigned int source_class(const uint8_t address[4])
+{
+	return (address[3] + 31U * address[2] + 127U * address[1]) % (64 * SOURCE_WORDS);
+}
+
+/* Whether the message is a route of others with an IPv4 source address. */
+static bool has_source(const struct nlmsghdr *message, struct net_kernel_route *ret)
+{
+	return netlink_parse_kernel_route(message, ret) >= 0 && ret->protocol != NET_ROUTE_PROTO &&
+	       ret->route.from.family == AF_INET;
+}
+
+static int save(const struct nlmsghdr *message, void *arg)
+{
+	struct saved_routes *saved = arg;
+	struct net_kernel_route route;
+	struct nlmsghdr **more;
+	unsigned int class;
+
+	if (!has_source(message, &route))
+		return 0;
+	class = source_class(route.route.from.bytes);
+	saved->sources[class / 64] |= 1ULL << class % 64;
+	if (memcmp(route.route.from.bytes, saved->address.bytes, 4) != 0)
+		return 0;
+	more = reallocarray(saved->list, saved->n + 1, sizeof(struct nlmsghdr *));
+	if (!more)
+		return -ENOMEM;
+	saved->list = more;
+	more[saved->n] = malloc(message->nlmsg_len);
+	if (!more[saved->n])
+		return -ENOMEM;
+	memcpy(more[saved->n++], message, message->nlmsg_len);
+	return 0;
+}
+
+void foreign_routes_save(struct net *net, const struct net_ip *ip, struct saved_routes *ret)
+{
+	const unsigned int class = source_class(ip->bytes);
+	const ha_time began = clock_boot();
+
+	*ret = (struct saved_routes){.address = *ip};
+	/* Of an IPv6 route the kernel only clears the source. */
+	if (ip->family != AF_INET || (ha_time_before(began, net->route_sources_until) &&
+				      !(net->route_sources[class / 64] >> class % 64 & 1)))
+		return;
+	/* After a failure the address is removed all the same: two owners would be worse. */
+	if (netlink_scan_routes(AF_INET, 0, save, ret) < NETLINK_SCAN_SMALL)
+		return;
+	memcpy(net->route_sources, ret->sources, sizeof ret->sources);
+	net->route_sources_until =
+		ha_time_add(clock_boot(), REUSE_FACTOR * ha_time_since(clock_boot(), began));
+}
+
+static int drop_survivor(const struct nlmsghdr *message, void *arg)
+{
+	const struct saved_routes *saved = arg;
+
+	for (size_t i = 0; i < saved->n; i++)
+		if (saved->list[i] && saved->list[i]->nlmsg_len == message->nlmsg_len &&
+		    memcmp(saved->list[i] + 1, message + 1, message->nlmsg_len - NLMSG_HDRLEN) == 0)
+			free(TAKE_PTR(saved->list[i]));
+	return 0;
+}
+
+/* A route that the kernel made for a subnet belongs to the node's own address there, and goes if
+ * there is none. Any other route leaves the choice of the source to the kernel. */
+static void restore(struct net *net, const struct nlmsghdr *message,
+		    const struct net_kernel_route *route, const struct net_ip *removed)
+{
+	const struct net_ip subnet = net_ip_from(AF_INET, route->route.to.bytes);
+	const struct net_address *own = NULL;
+
+	if (route->protocol == RTPROT_KERNEL && route->on_link) {
+		own = table_subnet(&net->table, route->link, &subnet);
+		if (!own || own->prefix != route->route.to.length ||
+		    net_ip_equal(&own->ip, removed))
+			return;
+	}
+	net->routes_restored +=
+		netlink_route_copy(&net->netlink, message, own ? &own->ip : NULL) >= 0;
+}
+
+void foreign_routes_restore(struct net *net, struct saved_routes *saved)
+{
+	struct net_kernel_route route;
+
+	/* Routes stay in tables other than the interface's, and while the node has the address with
+	 * another prefix. If the scan fails, a duplicate is better than a missing route. */
+	if (saved->n > 0)
+		(void)netlink_scan_routes(AF_INET, 0, drop_survivor, saved);
+	/* A gateway must be reachable before its route is added. Each route is put in front of its
+	 * equals, so the reverse order keeps their sequence. */
+	for (int on_link = 1; on_link >= 0; on_link--)
+		for (size_t i = saved->n; i-- > 0;)
+			if (saved->list[i] && has_source(saved->list[i], &route) &&
+			    route.on_link == on_link)
+				restore(net, saved->list[i], &route, &saved->address);
+	for (size_t i = 0; i < saved->n; i++)
+		free(saved->list[i]);
+	free(saved->list);
+}
+
+/* ---- routes that make a floating IP the source ---- */
+
+struct models {
+	const struct fip *fip;
+	struct net_kernel_route subnet, fallback; /* without a family: there is none */
+};
+
+static int choose(const struct nlmsghdr *message, void *arg)
+{
+	struct models *models = arg;
+	const struct net_address *address = &models->fip->address;
+	struct net_kernel_route route, *best;
+	struct net_ip to;
+
+	if (netlink_parse_kernel_route(message, &route) < 0 || route.protocol == NET_ROUTE_PROTO ||
+	    route.route.table != RT_TABLE_MAIN || route.route.to.family != address->ip.family)
+		return 0;
+	to = net_ip_from(route.route.to.family, route.route.to.bytes);
+	if (route.route.to.length == 0)
+		best = &models->fallback;
+	else if (route.link == address->link && !route.route.via.family &&
+		 route.route.to.length < net_ip_bits(to.family) &&
+		 net_ip_same_subnet(&to, &address->ip, route.route.to.length))
+		best = &models->subnet;
+	else
+		return 0;
+	if (!best->route.to.family || route.route.to.length > best->route.to.length ||
+	    (route.route.to.length == best->route.to.length &&
+	     route.route.metric < best->route.metric))
+		*best = route;
+	return 0;
+}
+
+int foreign_routes_for_source(const struct fip *f, struct net_route ret[static SOURCE_ROUTES])
+{
+	struct models models = {.fip = f};
+	const struct net_kernel_route *const all[SOURCE_ROUTES] = {&models.subnet,
+								   &models.fallback};
+	const bool v6 = f->address.ip.family == AF_INET6;
+	int r = netlink_scan_routes(f->address.ip.family, RT_TABLE_MAIN, choose, &models), n = 0;
+
+	for (size_t i = 0; r >= 0 && i < SOURCE_ROUTES; i++) {
+		const struct net_route *model = &all[i]->route;
+
+		/* An IPv4 route goes before one of equal metric; IPv6 needs a better metric. */
+		if (!model->to.family || all[i]->link != f->address.link ||
+		    (v6 && model->metric < 2))
+			continue;
+		ret[n] = *model;
+		ret[n].from = (struct net_prefix){0};
+		ret[n++].metric -= v6;
+	}
+	return r < 0 ? r : n;
+}
