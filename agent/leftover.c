@@ -65,7 +65,7 @@ int leftover_find(struct agent *agent)
 	/* rule K12: what a former agent attached protects its addresses until they are gone */
 	r = kernel_start(&agent->kernel);
 	if (r >= 0 && removed >= 0)
-		kernel_cleaned(&agent->kernel);
+		kernel_prune(&agent->kernel, agent->resources);
 	return r;
 }
 
@@ -73,6 +73,8 @@ void leftover_clean(struct agent *agent)
 {
 	if (clean_addresses(agent->net, agent->host.config) < 0)
 		note_addresses(agent);
+	else
+		kernel_prune(&agent->kernel, agent->resources);
 }
 
 /* ---- holdfastd --cleanup ---- */
@@ -136,7 +138,7 @@ int agent_cleanup(const char *config_path)
 	} else {
 		r = remove_addresses(config, checked >= 0);
 		if (r >= 0)
-			kernel_forget();
+			kernel_forget(config && resources_left_serving(config));
 	}
 	(void)config_free(config);
 	return r < 0 ? r : loaded < 0 ? loaded : 0;

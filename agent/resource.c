@@ -86,7 +86,10 @@ static void unprotect_address(const struct net_fip_config *fip, void *userdata)
 {
 	struct agent *agent = userdata;
 
-	kernel_unprotect(&agent->kernel, fip);
+	if (resources_may_serve(agent->resources, fip->family, &fip->address))
+		kernel_retire(&agent->kernel, fip);
+	else
+		kernel_unprotect(&agent->kernel, fip);
 }
 
 static int offer(char ret_path[static PATH_MAX], char why[static EVENT_TEXT_SIZE], void *userdata)
@@ -156,6 +159,8 @@ void resource_watch(struct agent *agent)
 	const struct config *config = agent->host.config;
 
 	agent->resources_changed = false;
+	if (agent->kernel.retains)
+		kernel_prune(&agent->kernel, agent->resources);
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type->asked && !config->resources[i].everywhere)
 			monitor_order(agent->monitors, monitor_of_resource(config, i),

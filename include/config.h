@@ -53,8 +53,9 @@ struct resource_config {
 	unsigned int line; /* where it stands in the file */
 	char comment[128];
 	const struct resource_type *type;
-	uint8_t volume; /* index of the volume that the resource is; UINT8_MAX: it is none */
-	void *own;	/* what only its type knows, by that type's keys */
+	uint8_t volume;	  /* index of the volume that the resource is; UINT8_MAX: it is none */
+	void *own;	  /* what only its type knows, by that type's keys */
+	bool verify_stop; /* a stop counts only if the kernel confirms it (rule G33) */
 	/* Within `own`: it is a floating IP; NULL: it is none. */
 	const struct net_fip_config *fip;
 };

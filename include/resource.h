@@ -64,6 +64,7 @@ struct resource_runner {
 };
 
 struct resources;
+struct env_builder;
 
 /* What a driver is told to do. */
 struct resource_order {
@@ -147,6 +148,11 @@ struct resource_type {
 	/* The resource runs as long as a process does that its start has left, if one was left.
 	 * NULL: other things show it. */
 	bool (*by_processes)(const struct resource_config *resource);
+	/* For types whose word is compared with the kernel (rules G33 to G35): adds the options of
+	 * resource/footprint.h that describe the resource. `state` is that of begin() while the
+	 * driver answers, and otherwise NULL. NULL: the driver asks the kernel itself. */
+	void (*footprint)(const struct resource_config *resource, const void *state,
+			  struct env_builder *options);
 	/* What the end of a program of its means, for people. NULL: it is told as it is. */
 	const char *(*explain)(const struct proc_end *end, char buf[static EVENT_TEXT_SIZE]);
 	/* Another configuration was taken while the resource may run: its live keys
@@ -224,6 +230,13 @@ void resource_check_quorum_disk(const struct config *config, bool must_be_there,
 		KEY("everywhere", bool), AT(resource_config, everywhere), .fallback = "false" \
 	}
 
+/* The key verify_stop, for types with a footprint(). */
+#define RESOURCE_VERIFY_STOP                                                                   \
+	{                                                                                      \
+		KEY("verify_stop", bool), AT(resource_config, verify_stop), .live = true,      \
+									    .fallback = "true" \
+	}
+
 /* ---- all of them ---- */
 
 /* What the agent gives to resources. */
@@ -296,6 +309,11 @@ bool resources_have_instances(const struct resources *resources);
 const char *resources_instance_problem(const struct resources *resources, uint16_t index);
 /* Why it must not be promoted here now (rule G48); NULL: it may. */
 const char *resources_instance_waits(const struct resources *resources, uint16_t index);
+/* Rule K12: `ip` (4 or 16 bytes in network order) is a floating IP of a group of which another
+ * resource may still run here. Such a service can answer without the address, through DNAT. */
+bool resources_may_serve(const struct resources *resources, int family, const void *ip);
+/* The same for any floating IP, by the marks in the run directory, while no holdfastd runs. */
+bool resources_left_serving(const struct config *config);
 /* Takes down every floating IP, at the end: the agent cannot guard them any more. */
 void resources_stop_addresses(struct resources *resources);
 

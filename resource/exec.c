@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Programs: one that starts, one that stops. */
+#include "resource/env.h"
 #include "resource/types.h"
 
 struct exec_own {
@@ -25,6 +26,7 @@ static const struct config_key keys[] = {
 	{KEY("user", account), OWN(exec_own, user)},
 	{KEY("watch_processes", bool), OWN(exec_own, watch_processes), .live = true,
 	 .fallback = "true"},
+	RESOURCE_VERIFY_STOP,
 	RESOURCE_LIMITS(MS(100), HOURS(24), "30m"),
 	{.name = NULL},
 };
@@ -85,6 +87,17 @@ static bool by_processes(const struct resource_config *resource)
 	return ((const struct exec_own *)resource->own)->watch_processes;
 }
 
+static void footprint(const struct resource_config *resource, const void *,
+		      struct env_builder *options)
+{
+	const struct exec_own *own = resource->own;
+	char *const *command = own->promote ? own->promote : own->start;
+
+	env_add(options, "script=%s", command[0]);
+	for (char *const *word = command + 1; *word; word++)
+		env_add(options, "word=%s", *word);
+}
+
 const struct resource_type resource_exec = {
 	.name = "exec",
 	.keys = keys,
@@ -96,4 +109,5 @@ const struct resource_type resource_exec = {
 	.cannot = {"cannot start a process", "cannot start a process"},
 	.kill = resources_end_program,
 	.by_processes = by_processes,
+	.footprint = footprint,
 };

@@ -293,6 +293,7 @@ static const struct config_key keys[] = {
 	 .max = UPLINKS_MAX},
 	{KEY("link_timeout", duration), OWN(net_fip_config, link_timeout_us), .live = true,
 	 .max = HOURS(1), .fallback = "300ms"},
+	{KEY("source", bool), OWN(net_fip_config, source), .live = true, .fallback = "false"},
 	{.name = "routes", .type = &routes, OWN(net_fip_config, routes),
 	 BESIDE(net_fip_config, n_routes), .live = true, .min = 1, .max = NET_ROUTES_MAX},
 	{.name = "rules", .type = &rules, OWN(net_fip_config, routes),

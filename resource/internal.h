@@ -20,6 +20,8 @@ struct run {
 	uint32_t watch;	    /* job that ends with the last of its processes; 0: none */
 	bool stop;
 	bool role;	 /* it is promoted or demoted */
+	bool demote;	 /* with `role` */
+	bool urgent;	 /* the lease was lost */
 	bool again;	 /* a look that nobody waits for */
 	uint16_t number; /* stays when its index changes */
 };
@@ -46,7 +48,8 @@ struct resources {
 	int held_fd;
 	void *states[RESOURCE_TYPES_MAX];
 	struct run runs[RESOURCES_MAX];
-	struct service services[RESOURCES_MAX]; /* by number */
+	struct service services[RESOURCES_MAX];		   /* by number */
+	struct verification *verifications[RESOURCES_MAX]; /* by number; NULL: none is running */
 	bool leftovers[RESOURCES_MAX];
 	bool said_no_cgroups;
 	struct others *others;
@@ -61,10 +64,26 @@ static inline const struct resource_config *resources_at(const struct resources 
 struct resource_order resources_order_for(struct resources *r, uint16_t index, uint32_t operation);
 /* Starts or stops it. */
 void resources_run(struct resources *r, struct resource_order *order, uint16_t index);
+/* The part of resources_run() that follows verify_before_start(). */
+void resources_call_driver(struct resources *r, const struct resource_order *order);
+/* Ends an operation with a result that needs no further verification. */
+void resources_finish(struct resources *r, uint32_t operation, uint8_t result, const char *text);
 void resources_kill(struct resources *r, uint16_t index, uint32_t operation);
 void resources_answer(struct resources *r, uint32_t operation, uint8_t result, const char *text);
 void resources_found(struct resources *r, uint16_t index, enum found_state state, const char *text);
 void resources_tell_lost(struct resources *r, uint16_t index, const char *text);
+
+/* ---- verify.c: rules G33 to G35. A result of true means that verify.c has taken over. ---- */
+/* Calls resources_call_driver() once the mounts and addresses of the node are noted. */
+bool verify_before_start(struct resources *r, uint16_t index, const struct resource_order *order);
+/* The driver has answered. Calls resources_finish(), possibly with another result. */
+bool verify_result(struct resources *r, uint16_t index, uint8_t result, const char *text);
+/* Ends the job of this operation, which is still answered. */
+bool verify_abort(struct resources *r, uint16_t index, uint32_t operation);
+/* Reports the loss of the resource after the answer to its start, which is still held back. */
+bool verify_defer_loss(struct resources *r, uint16_t index, const char *text);
+/* Ends the job of a resource, by its number, without an answer. */
+void verify_cancel(struct resources *r, uint16_t number);
 
 /* ---- instances.c: rules G40 to G47 ---- */
 void instances_action(struct resources *r, const struct core_action *action);

@@ -91,6 +91,7 @@ static const struct config_key keys[] = {
 	{KEY("promotable", bool), OWN(ocf_own, promotable), .fallback = "true"},
 	{KEY("monitor_interval", duration), OWN(ocf_own, monitor_interval_us), .live = true,
 	 .min = SECONDS(1), .max = HOURS(1), .fallback = "5s"},
+	RESOURCE_VERIFY_STOP,
 	RESOURCE_LIMITS(SECONDS(1), HOURS(24), "1m"),
 	{.name = NULL},
 };
@@ -291,10 +292,48 @@ static enum resource_found judge(const struct proc_end *end)
 		       : RESOURCE_GONE;
 }
 
+const char *ocf_parameter(const struct resource_config *resource, const char *name)
+{
+	char *const *parameters = ((const struct ocf_own *)resource->own)->parameters;
+	size_t n = strlen(name);
+
+	for (size_t i = 0; parameters && parameters[i]; i++)
+		if (strncmp(parameters[i], name, n) == 0 && parameters[i][n] == '=')
+			return parameters[i] + n + 1;
+	return NULL;
+}
+
+/* Rule G33. The provider is ignored, because sites keep modified copies of these agents. Many other
+ * agents have a parameter `ip` for an address that they only use, so there the name decides. */
+static void footprint(const struct resource_config *resource, const void *,
+		      struct env_builder *options)
+{
+	const struct ocf_own *own = resource->own;
+	const char *agent = strrchr(own->agent, ':') + 1;
+	const char *device = ocf_parameter(resource, "device");
+	const char *directory = ocf_parameter(resource, "directory");
+	const char *address = ocf_parameter(resource, "ip");
+	const char *nic = ocf_parameter(resource, "nic");
+
+	if (directory && (device || strncmp(agent, "Filesystem", 10) == 0)) {
+		env_add(options, "mount=%s", directory);
+		env_add(options, "device=%s", device ? device : "");
+	}
+	if (!address)
+		address = ocf_parameter(resource, "ipv6addr");
+	if (address && (strncmp(agent, "IPaddr", 6) == 0 || strncmp(agent, "IPv6addr", 8) == 0)) {
+		env_add(options, "address=%s", address);
+		env_add(options, "nic=%s", nic ? nic : "");
+	}
+	for (size_t i = 0; own->parameters && own->parameters[i]; i++)
+		env_add(options, "word=%s", own->parameters[i]);
+}
+
 const struct resource_type resource_ocf = {
 	.name = "ocf",
 	.keys = keys,
 	.own_size = sizeof(struct ocf_own),
+	.check = ocf_check_faults,
 	.need = need,
 	.promotes = promotes,
 	.tend = tend,
@@ -304,5 +343,6 @@ const struct resource_type resource_ocf = {
 	.look = look,
 	.judge = judge,
 	.asked = true,
+	.footprint = footprint,
 	.explain = ocf_explain,
 };

@@ -52,6 +52,9 @@ char **ocf_env_new(const struct resource_config *resource, uint64_t timeout_us,
 /* The resource's secrets as proc_program wants them; allocated and freed in the same way. */
 char **ocf_secrets_new(const struct resource_config *resource);
 
+/* The value of a parameter, which belongs to the configuration; NULL: it is not set. */
+const char *ocf_parameter(const struct resource_config *resource, const char *name);
+
 /* One action of an agent, ready to be run. */
 struct ocf_action {
 	char path[OCF_PATH_SIZE], verb[16];
@@ -68,6 +71,19 @@ const char *ocf_exit_to_string(int code);
 
 /* The same of a program's end, in `buf` if need be. */
 const char *ocf_explain(const struct proc_end *end, char buf[static EVENT_TEXT_SIZE]);
+
+/* A known fault of an agent of the provider "heartbeat". */
+struct ocf_fault {
+	const char *agent;
+	const char *versions; /* of resource-agents, in which it was seen */
+	/* Whether the configuration is exposed to it; NULL: every resource with this agent is. */
+	bool (*applies)(const struct config *config, const struct resource_config *resource);
+	const char *effect, *advice;
+};
+/* Ends with an entry whose agent is NULL. */
+extern const struct ocf_fault ocf_faults[];
+/* As resource_type.check: one warning for each fault that applies. */
+void ocf_check_faults(const struct config *config, uint16_t index, struct config_report *report);
 
 /* Part of resource_inspect(). */
 void ocf_inspect(const struct config *config, struct config_report *report);

@@ -69,6 +69,8 @@ void resources_tell_lost(struct resources *r, uint16_t index, const char *text)
 
 static void gone(struct resources *r, uint16_t index, const char *text)
 {
+	if (verify_defer_loss(r, index, text))
+		return;
 	if (resources_at(r, index)->everywhere)
 		instances_lost(r, index, text);
 	else
@@ -146,7 +148,7 @@ static bool lets_go(const struct resources *r, uint16_t index, uint8_t result)
 	       !resources_at(r, index)->everywhere && resource_lets_go(resources_at(r, index));
 }
 
-static void ended(struct resources *r, uint32_t operation, uint8_t result, const char *text)
+void resources_finish(struct resources *r, uint32_t operation, uint8_t result, const char *text)
 {
 	uint16_t index = run_of(r, operation);
 	char left[EVENT_TEXT_SIZE];
@@ -169,6 +171,15 @@ static void ended(struct resources *r, uint32_t operation, uint8_t result, const
 		resources_answer(r, operation, result, text);
 	else if (operation & OPERATION_INSTANCE && index != UINT16_MAX)
 		instances_done(r, index, result, text);
+}
+
+/* The driver has answered. */
+static void ended(struct resources *r, uint32_t operation, uint8_t result, const char *text)
+{
+	uint16_t index = run_of(r, operation);
+
+	if (index == UINT16_MAX || !verify_result(r, index, result, text))
+		resources_finish(r, operation, result, text);
 }
 
 void resources_ended(struct resources *r, uint16_t number, bool good, const char *text)
@@ -210,16 +221,30 @@ static void fail(struct resources *r, uint32_t operation, const char *what, int 
 	ended(r, operation, RESOURCE_RESULT_FAILED, text);
 }
 
+void resources_call_driver(struct resources *r, const struct resource_order *order)
+{
+	const struct resource_type *type = order->config->type;
+	int k = type->run(order);
+
+	if (k < 0)
+		fail(r, order->operation, type->cannot[order->stop], k);
+	else if (k == RESOURCE_DONE)
+		ended(r, order->operation, RESOURCE_RESULT_OK, NULL);
+}
+
 void resources_run(struct resources *r, struct resource_order *order, uint16_t index)
 {
 	const struct resource_type *type = order->config->type;
 	int k = 0;
 
 	/* Also if this ends a start that was not answered: the core has replaced its operation. */
+	verify_cancel(r, order->number);
 	r->runs[index] = (struct run){.operation = order->operation,
 				      .watch = order->role ? r->runs[index].watch : 0,
 				      .stop = order->stop && !order->role,
 				      .role = order->role,
+				      .demote = order->stop && order->role,
+				      .urgent = order->context.urgent,
 				      .number = order->number};
 	if (!type->address) /* for programs; there may be very many addresses */
 		r->host.describe(index, &order->context, r->host.userdata);
@@ -231,11 +256,8 @@ void resources_run(struct resources *r, struct resource_order *order, uint16_t i
 		     k);
 		return;
 	}
-	k = type->run(order);
-	if (k < 0)
-		fail(r, order->operation, type->cannot[order->stop], k);
-	else if (k == RESOURCE_DONE)
-		ended(r, order->operation, RESOURCE_RESULT_OK, NULL);
+	if (!verify_before_start(r, index, order))
+		resources_call_driver(r, order);
 }
 
 void resources_kill(struct resources *r, uint16_t index, uint32_t operation)
@@ -243,7 +265,7 @@ void resources_kill(struct resources *r, uint16_t index, uint32_t operation)
 	struct resource_order order = resources_order_for(r, index, operation);
 	const struct resource_type *type = order.config->type;
 
-	if (type->kill(&order) == RESOURCE_DONE)
+	if (!verify_abort(r, index, operation) && type->kill(&order) == RESOURCE_DONE)
 		ended(r, operation, RESOURCE_RESULT_TIMEOUT, type->too_late);
 }
 
@@ -284,6 +306,49 @@ void resources_stop_addresses(struct resources *r)
 		if (order.config->type->address && order.config->type->run(&order) < 0)
 			log_err("cannot remove the floating IP of %s", order.config->name);
 	}
+}
+
+/* `services`: NULL if it is unknown which instances are promoted. */
+static bool group_may_run(const struct config *config, uint16_t group, int held_fd,
+			  const struct resources *services)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *resource = &config->resources[i];
+
+		if (resource->group != group || resource->type->address ||
+		    resource_is_alike(resource))
+			continue;
+		if (resource->everywhere && services
+			    ? services->services[services->runs[i].number].instance.promoted
+			    : held_is_marked(held_fd, resource->name))
+			return true;
+	}
+	return false;
+}
+
+bool resources_may_serve(const struct resources *r, int family, const void *ip)
+{
+	const struct config *config = r->host.config;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct net_fip_config *fip = config->resources[i].fip;
+
+		if (fip && fip->family == family &&
+		    memcmp(&fip->address, ip, family == AF_INET ? 4 : 16) == 0)
+			return group_may_run(config, config->resources[i].group, r->held_fd, r);
+	}
+	return false;
+}
+
+bool resources_left_serving(const struct config *config)
+{
+	_cleanup_close_ int held_fd = held_open(config->run_directory);
+
+	for (uint16_t i = 0; held_fd >= 0 && i < config->n_resources; i++)
+		if (config->resources[i].fip &&
+		    group_may_run(config, config->resources[i].group, held_fd, NULL))
+			return true;
+	return false;
 }
 
 /* ---- its processes ---- */
@@ -473,6 +538,7 @@ int resources_run_program(const struct resource_order *order, struct proc_progra
 	}
 	program->name = program->cgroup = order->config->name;
 	program->whole = order->stop;
+	program->tracked = order->config->type->footprint && !(order->operation & OPERATION_LOOK);
 	program->ends_with_us = true;
 	if (order->operation & OPERATION_LOOK) {
 		/* the core has a limit of its own for what it orders */
@@ -551,6 +617,7 @@ void resources_reload(struct resources *r, const struct config *config)
 		if (!fresh[i])
 			continue;
 		r->services[next] = (struct service){0};
+		verify_cancel(r, next);
 		runs[i].number = next++;
 	}
 	memcpy(r->runs, runs, sizeof r->runs);
@@ -613,6 +680,8 @@ struct resources *resources_free(struct resources *r)
 	if (!r)
 		return NULL;
 	r->others = others_free(r->others);
+	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
+		free(r->verifications[i]);
 	for (size_t i = 0; r->host.types[i]; i++)
 		if (r->states[i])
 			r->host.types[i]->end(r->states[i]);

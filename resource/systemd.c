@@ -246,12 +246,54 @@ static int on_main(sd_bus_message *m, void *userdata, sd_bus_error *)
 	return 0;
 }
 
-/* The unit is as ordered. */
+static int on_cgroup(sd_bus_message *m, void *userdata, sd_bus_error *)
+{
+	struct operation *op = userdata;
+	struct systemd *systemd = op->systemd;
+	const char *cgroup = systemd_read(m);
+
+	op->call = sd_bus_slot_unref(op->call);
+	systemd->remaining_cgroup = cgroup && cgroup[0] == '/' ? cgroup : NULL;
+	if (op->look)
+		systemd_fail(op, "%s is %s", op->unit, op->failed ? "failed" : "inactive");
+	else if (!cgroup)
+		systemd_fail(op, "%s: systemd does not say whether processes remain", op->unit);
+	else
+		answer(op, RESOURCE_RESULT_OK, NULL);
+	systemd->remaining_cgroup = NULL;
+	return 0;
+}
+
+const char *systemd_remaining_cgroup(const struct systemd *systemd)
+{
+	return systemd->remaining_cgroup;
+}
+
+/* Rule G35: with KillMode=process or none, or when SIGKILL has no effect, a service is inactive or
+ * failed although processes remain. Other types of units have no long-running processes. */
+static void ask_for_cgroup(struct operation *op, const char *state)
+{
+	const struct systemd_call call = {&op->call, on_cgroup, op};
+	const char *suffix = strrchr(op->unit, '.');
+
+	op->failed = strcmp(state, "failed") == 0;
+	if (!suffix || strcmp(suffix, ".service") == 0) {
+		if (systemd_get(op->systemd, op->unit, SERVICE_INTERFACE, "ControlGroup", &call) <
+		    0)
+			systemd_fail(op, "%s: cannot ask systemd for its cgroup", op->unit);
+	} else if (op->look) {
+		systemd_fail(op, "%s is %s", op->unit, state);
+	} else {
+		answer(op, RESOURCE_RESULT_OK, NULL);
+	}
+}
+
+/* The unit has started. */
 static void arrived(struct operation *op)
 {
 	const struct systemd_call call = {&op->call, on_main, op};
 
-	if (!op->program || op->stop)
+	if (!op->program)
 		answer(op, RESOURCE_RESULT_OK, NULL);
 	else if (systemd_get_main(op->systemd, op->unit, &call) < 0)
 		systemd_fail(op, "cannot be isolated: systemd does not answer");
@@ -282,10 +324,13 @@ static int on_state(sd_bus_message *m, void *userdata, sd_bus_error *error)
 		       op->unit);
 	if (op->look && !systemd_is_stopped(state))
 		answer(op, RESOURCE_RESULT_OK, help);
-	else if (!op->look && (op->stop ? systemd_is_stopped(state) : systemd_is_running(state)))
+	else if ((op->look || op->stop) && systemd_is_stopped(state))
+		ask_for_cgroup(op, state);
+	else if (!op->stop && systemd_is_running(state))
 		arrived(op);
-	else if (op->look)
-		systemd_fail(op, "%s is %s", op->unit, state);
+	else if (op->program && strcmp(state, "failed") == 0)
+		systemd_fail(op, "%.32s has failed; isolation denies it packet sockets (AF_PACKET)",
+			     op->unit);
 	else if (strcmp(state, "failed") == 0 && strlen(op->unit) <= COMMAND_UNIT)
 		systemd_fail(op, "%s has failed: journalctl -u %s", op->unit, op->unit);
 	else

@@ -72,6 +72,9 @@ void systemd_watch(struct systemd *systemd, uint16_t number, const char *unit);
 /* A watched unit is under lease: it is lost, too, when that holds it no more. */
 void systemd_watch_held(struct systemd *systemd, uint16_t number);
 void systemd_unwatch(struct systemd *systemd, uint16_t number);
+/* Only within `done`, for a unit that is inactive or has failed: the cgroup that systemd has not
+ * released, because processes remain in it. NULL: there is none. */
+const char *systemd_remaining_cgroup(const struct systemd *systemd);
 /* Cancels the job of an operation; it is answered as timed out, at once. */
 void systemd_kill(struct systemd *systemd, uint32_t operation);
 

@@ -11,6 +11,9 @@
 
 #define DROP_IN	 "50-holdfast.conf"
 #define FILE_MAX 4096
+/* The cgroup program sees IP sockets only. These families reach other machines without one. */
+#define UNFILTERED_FAMILIES \
+	"AF_PACKET AF_XDP AF_LLC AF_TIPC AF_RDS AF_SMC AF_IB AF_VSOCK AF_CAN AF_PPPOX AF_BLUETOOTH"
 
 int systemd_get_main(struct systemd *systemd, const char *unit, const struct systemd_call *call)
 {
@@ -60,10 +63,11 @@ static bool has_program(sd_bus_message *m, const char *program)
 	return false;
 }
 
+/* Returns 1 if the file has changed, 0 if it has not, or -errno. */
 static int write_program(const struct systemd *systemd, const char *unit, const char *program)
 {
 	_cleanup_free_ char *former = NULL;
-	char folder[PATH_MAX], path[PATH_MAX + sizeof DROP_IN], text[2 * PATH_MAX + 200];
+	char folder[PATH_MAX], path[PATH_MAX + sizeof DROP_IN], text[2 * PATH_MAX + 300];
 	mode_t mode;
 	size_t size;
 	int n = snprintf(folder, sizeof folder, "%s/%s.d", systemd->config.folder, unit);
@@ -75,13 +79,15 @@ static int write_program(const struct systemd *systemd, const char *unit, const 
 	(void)snprintf(path, sizeof path, "%s/" DROP_IN, folder);
 	n = snprintf(text, sizeof text,
 		     "# By holdfastd, for isolate_on_quorum_loss\n[Service]\n"
-		     "IPIngressFilterPath=%s\nIPEgressFilterPath=%s\n",
+		     "IPIngressFilterPath=%s\nIPEgressFilterPath=%s\n"
+		     "RestrictAddressFamilies=~" UNFILTERED_FAMILIES "\n",
 		     program, program);
 	if (n < 0 || (size_t)n >= sizeof text)
 		return -ENAMETOOLONG;
 	if (file_load(path, FILE_MAX, &former, &size, &mode) >= 0 && strcmp(former, text) == 0)
 		return 0;
-	return file_put(path, text, (size_t)n, NULL);
+	n = file_put(path, text, (size_t)n, NULL);
+	return n < 0 ? n : 1;
 }
 
 static int reload(struct systemd *systemd, const struct systemd_call *call)
@@ -99,7 +105,7 @@ static int on_program(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct operation *op = userdata;
 	const struct systemd_call call = {&op->call, on_reloaded, op};
-	bool known = has_program(m, op->program), told = op->told;
+	bool told = op->told, known = has_program(m, op->program) && (told || !op->rewritten);
 
 	op->call = sd_bus_slot_unref(op->call);
 	op->told = true;
@@ -150,6 +156,7 @@ int systemd_begin_held(struct operation *op, const char *program)
 	const struct systemd_call call = {&op->call, on_triggers, op};
 	int r = write_program(op->systemd, op->unit, program);
 
+	op->rewritten = r > 0;
 	op->program = strdup(program);
 	if (r < 0 || !op->program)
 		return r < 0 ? r : -ENOMEM;

@@ -27,12 +27,14 @@ struct operation {
 	sd_bus_slot *call; /* in progress */
 	uint32_t number;
 	bool stop;
-	bool look; /* there is no job */
+	bool look;   /* there is no job */
+	bool failed; /* the state of the stopped unit; else it is inactive */
 	char *unit;
 	char *program;		/* rule K18: what is to hold it; NULL: nothing */
 	sd_event_source *again; /* it is not held yet */
 	unsigned int looks;
 	bool told;			/* systemd has read that it is to be held */
+	bool rewritten;			/* systemd may have an older version of the drop-in */
 	char job[PATH_SIZE];		/* "": not known yet */
 	char early[PATH_SIZE];		/* a job of this unit that ended before the reply came, */
 	char early_result[RESULT_SIZE]; /* and how */
@@ -49,6 +51,7 @@ struct systemd {
 	sd_event_source *again; /* timer: watches go on by a new connection */
 	char lost_unit[256];	/* the unit that was lost last, and when */
 	ha_time lost_at;
+	const char *remaining_cgroup; /* see systemd_remaining_cgroup() */
 };
 
 _must_check_ int systemd_connect(struct systemd *systemd);

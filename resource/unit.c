@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Units of systemd, as a type of resources. */
+#include "resource/env.h"
 #include "resource/mounts.h"
 #include "resource/systemd.h"
 #include "resource/types.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/xattr.h>
+
+#define DESCRIPTORS_INSPECTED 128
 
 struct unit_own {
 	char *unit;    /* "nginx.service" */
@@ -18,6 +22,7 @@ static const struct config_key keys[] = {
 	 .help = "name of the unit, such as nginx.service"},
 	{KEY("isolate_on_quorum_loss", bool), OWN(unit_own, isolated), .fallback = "false"},
 	RESOURCE_EVERYWHERE,
+	RESOURCE_VERIFY_STOP,
 	RESOURCE_LIMITS(SECONDS(1), HOURS(24), "90s"),
 	{.name = NULL},
 };
@@ -115,12 +120,37 @@ static void changed(const char *unit, void *userdata)
 		resources_touched(userdata, index);
 }
 
+/*
+ * RestrictAddressFamilies= does not apply to a command with the prefix "+", another drop-in can
+ * override it, and the unit may have been started without it. Servers open such sockets early, and
+ * the daemon must not spend long here, so only the first descriptors are inspected.
+ */
+static bool has_packet_socket(pid_t process, char why[static EVENT_TEXT_SIZE])
+{
+	for (int fd = 0; fd < DESCRIPTORS_INSPECTED; fd++) {
+		char path[48], target[8], protocol[32] = "";
+
+		(void)snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)process, fd);
+		/* getxattr() on anything but a socket could wait for a disk */
+		if (readlink(path, target, sizeof target) != sizeof target ||
+		    memcmp(target, "socket:[", sizeof target) != 0 ||
+		    getxattr(path, "system.sockprotoname", protocol, sizeof protocol - 1) < 0 ||
+		    (strcmp(protocol, "PACKET") != 0 && strcmp(protocol, "XDP") != 0))
+			continue;
+		(void)snprintf(why, EVENT_TEXT_SIZE,
+			       "it has a socket of family AF_%.6s, which bypasses the lease filter",
+			       protocol);
+		return true;
+	}
+	return false;
+}
+
 static bool holds(uint32_t process, char why[static EVENT_TEXT_SIZE], void *userdata)
 {
 	const struct resource_host *host = resources_host(userdata);
 
 	return host->holds((pid_t)process, why, host->userdata) &&
-	       !mounts_find_shared((pid_t)process, why);
+	       !mounts_find_shared((pid_t)process, why) && !has_packet_socket((pid_t)process, why);
 }
 
 static int begin(struct resources *resources, void **ret_state)
@@ -191,6 +221,15 @@ static int look_at(const struct resource_order *order)
 	return systemd_look(order->state, order->operation, own->unit);
 }
 
+static void footprint(const struct resource_config *, const void *state,
+		      struct env_builder *options)
+{
+	const char *cgroup = state ? systemd_remaining_cgroup(state) : NULL;
+
+	if (cgroup)
+		env_add(options, "cgroup=%s", cgroup);
+}
+
 const struct resource_type resource_systemd = {
 	.name = "systemd",
 	.keys = keys,
@@ -204,4 +243,5 @@ const struct resource_type resource_systemd = {
 	.cannot = {"cannot reach systemd", "cannot reach systemd"},
 	.kill = end_job,
 	.look = look_at,
+	.footprint = footprint,
 };

@@ -2,6 +2,7 @@
 #include "agent/machine/kernel.h"
 
 #include "include/kernel.h"
+#include "include/resource.h"
 #include "util/clock.h"
 #include "util/hash.h"
 #include "util/log.h"
@@ -164,10 +165,10 @@ void kernel_release(struct kernel_path *k)
 		hb_kernel_release(k->programs);
 }
 
-void kernel_forget(void)
+void kernel_forget(bool services_remain)
 {
 	char error[HB_ERROR_SIZE] = "";
-	int r = hb_kernel_forget(error);
+	int r = services_remain ? hb_kernel_end_lease(error) : hb_kernel_forget(error);
 
 	if (r < 0)
 		log_warning("%s", error[0] ? error : strerror(-r));
@@ -338,6 +339,14 @@ void kernel_unprotect(struct kernel_path *k, const struct net_fip_config *fip)
 		hb_kernel_unprotect(k->programs, fip->family, &fip->address);
 }
 
+void kernel_retire(struct kernel_path *k, const struct net_fip_config *fip)
+{
+	if (!k->programs)
+		return;
+	hb_kernel_retire(k->programs, fip->family, &fip->address);
+	k->retains = true;
+}
+
 bool kernel_mute(struct kernel_path *k, const struct net_fip_config *fip)
 {
 	return k->programs && hb_kernel_mute(k->programs, fip->family, &fip->address) >= 0;
@@ -349,10 +358,14 @@ void kernel_unmute(struct kernel_path *k, const struct net_fip_config *fip)
 		hb_kernel_unmute(k->programs, fip ? fip->family : 0, fip ? &fip->address : NULL);
 }
 
-void kernel_cleaned(struct kernel_path *k)
+static bool is_served(int family, const void *ip, void *resources)
 {
-	if (k->programs)
-		(void)hb_kernel_prune(k->programs); /* the number is of no use */
+	return resources_may_serve(resources, family, ip);
+}
+
+void kernel_prune(struct kernel_path *k, struct resources *resources)
+{
+	k->retains = k->programs && hb_kernel_prune_except(k->programs, is_served, resources) > 0;
 }
 
 bool kernel_enforces(const struct kernel_path *k, const struct net_fip_config *fip,

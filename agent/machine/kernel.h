@@ -11,6 +11,8 @@
 #include "agent/host.h"
 #include "include/kernel.h"
 
+struct resources;
+
 struct kernel_path {
 	struct host *host;
 	struct net *net;
@@ -23,6 +25,7 @@ struct kernel_path {
 	uint64_t lease_number;
 	ha_time look_at; /* at the interfaces again */
 	unsigned int interfaces_said;
+	bool retains; /* removed addresses are still filtered, until kernel_prune() */
 };
 
 /*
@@ -42,8 +45,9 @@ void kernel_say(struct kernel_path *kernel);
 void kernel_stop(struct kernel_path *kernel);
 /* Before kernel_stop(), if nothing runs here any more: people may start units by hand (K18). */
 void kernel_release(struct kernel_path *kernel);
-/* `holdfastd --cleanup`: a dead agent's floating IPs are gone. */
-void kernel_forget(void);
+/* `holdfastd --cleanup`: a dead agent's floating IPs are gone. With `services_remain` the
+ * addresses stay filtered (rule K12). */
+void kernel_forget(bool services_remain);
 /* Takes the programs off all interfaces. 0 or more; -errno, said. */
 int kernel_detach(void);
 
@@ -72,12 +76,15 @@ void kernel_sent(struct kernel_path *kernel, const struct vector *v, ha_time now
 /* Rule K12. Before floating IPs are added, as the guard of net/; after one was removed. */
 void kernel_protect(struct kernel_path *kernel, struct net_guarded *list, size_t n);
 void kernel_unprotect(struct kernel_path *kernel, const struct net_fip_config *fip);
+/* Instead of kernel_unprotect(), while services of its group may run: see kernel_prune(). */
+void kernel_retire(struct kernel_path *kernel, const struct net_fip_config *fip);
 /* Rule K17: `fip` answers nobody from here, though others put it on an interface. False: failed. */
 bool kernel_mute(struct kernel_path *kernel, const struct net_fip_config *fip);
 /* NULL: all that are muted. */
 void kernel_unmute(struct kernel_path *kernel, const struct net_fip_config *fip);
-/* Of former agents nothing is left on the interfaces. */
-void kernel_cleaned(struct kernel_path *kernel);
+/* Stops filtering the addresses that were retired or that a former agent protected, unless services
+ * of their group may still run. None of these addresses may be on an interface. */
+void kernel_prune(struct kernel_path *kernel, struct resources *resources);
 /* The kernel alone ends floating IPs on this interface in time; else `why` says why not. */
 bool kernel_enforces_on(const struct kernel_path *kernel, int link, char why[HB_PROBLEM_SIZE]);
 /* Whether the kernel ends the lease of this address where it is, or would be. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Lines of /proc/PID/mountinfo, whose names are chosen by users who may mount: no crash, and what
- * is shared is named. */
+ * is shared is named. Also the lines of a footprint record. */
+#include "resource/footprint.h"
 #include "resource/mounts.h"
 
 #include <assert.h>
@@ -11,6 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const char *where = NULL, *type = NULL;
+	struct footprint_item item;
 	char line[4096];
 	size_t n = size < sizeof line ? size : sizeof line - 1;
 
@@ -18,5 +20,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	line[n] = '\0';
 	if (mounts_line_is_shared(line, &where, &type))
 		assert(where && *where && type && *type);
+	memcpy(line, data, n);
+	if (footprint_parse_mount(line, &item))
+		assert(item.name[0] == '/' && !strchr(item.name, ' ') && !strchr(item.source, ' '));
+	memcpy(line, data, n);
+	if (footprint_parse_record(line, &item))
+		assert(item.kind < FOOTPRINT_KINDS && item.name && item.source);
 	return 0;
 }

@@ -164,9 +164,10 @@ static void changes(struct world *w, const char *state)
 /* What the unit's own folder says. */
 static void read_files(struct world *w)
 {
-	bool named = strstr(scratch_read(UNIT ".d/50-holdfast.conf"),
-			    "\n[Service]\nIPIngressFilterPath=" PROGRAM
-			    "\nIPEgressFilterPath=" PROGRAM "\n");
+	bool named =
+		strstr(scratch_read(UNIT ".d/50-holdfast.conf"),
+		       "\n[Service]\nIPIngressFilterPath=" PROGRAM "\nIPEgressFilterPath=" PROGRAM
+		       "\nRestrictAddressFamilies=~AF_PACKET AF_XDP ");
 
 	w->reloads++;
 	w->program = named && !w->keeps ? PROGRAM : NULL;
@@ -503,6 +504,10 @@ UNIT_TEST(held)
 	w->program = NULL;
 	run_held(w, false, RESOURCE_RESULT_OK, "");
 	assert_int_equal(w->reloads, 2);
+	/* The drop-in of an older version names the program, but restricts no address families. */
+	scratch_write(UNIT ".d/50-holdfast.conf", "[Service]\n", 0644);
+	run_held(w, false, RESOURCE_RESULT_OK, "");
+	assert_int_equal(w->reloads, 3);
 }
 
 UNIT_TEST(cannot_be_held)

@@ -1,0 +1,691 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The kernel does not say which process created a mount or an address. An item therefore belongs to
+ * a resource if the resource declares it, or if it appeared during the start and nothing else
+ * explains it. This file only reads mounts and addresses, and never removes one.
+ */
+#include "resource/footprint.h"
+
+#include "include/net.h"
+#include "include/proc.h"
+#include "resource/held.h"
+#include "util/clock.h"
+#include "util/file.h"
+#include "util/parse.h"
+
+#include <arpa/inet.h>
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <mntent.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+#define RECORD_PREFIX "footprint-" /* in the run directory, before the name of the resource */
+#define TEXT_MAX      ((size_t)64 << 20)
+#define SCRIPT_MAX    ((size_t)256 << 10)
+#define LOOPBACK      1 /* its interface index in every network namespace */
+/* The kernel may release a device shortly after the last process that used it has exited. */
+#define SETTLE_TRIES 10
+#define SETTLE_US    50000
+
+#define report(format, ...) \
+	((void)dprintf(STDERR_FILENO, FOOTPRINT_REASON format "\n", __VA_ARGS__))
+
+struct request {
+	const char *run_directory, *resource, *group;
+	char **options;
+};
+
+struct items {
+	struct footprint_item *list;
+	size_t n;
+	char *text; /* the strings of the items point into these two */
+	struct net_local_address *addresses;
+	/* of a record */
+	const char *group;
+	uint64_t pending_since_us; /* the start has not been evaluated yet; 0: it has */
+};
+
+#define for_each_item(item, items)                        \
+	for (struct footprint_item *item = (items)->list; \
+	     item && item < (items)->list + (items)->n; item++)
+
+static void items_done(const struct items *items)
+{
+	free(items->list);
+	free(items->text);
+	free(items->addresses);
+}
+
+static int items_add(struct items *items, const struct footprint_item *item)
+{
+	struct footprint_item *more = reallocarray(items->list, items->n + 1, sizeof *more);
+
+	if (!more)
+		return -ENOMEM;
+	items->list = more;
+	more[items->n++] = *item;
+	return 0;
+}
+
+/* The value of NAME=VALUE, where `name` includes the equals sign; "" if there is none. */
+static const char *option(const struct request *request, const char *name)
+{
+	for (char **at = request->options; *at; at++)
+		if (strncmp(*at, name, strlen(name)) == 0)
+			return *at + strlen(name);
+	return "";
+}
+
+/* ---- paths ---- */
+
+static const char *unescape(const char *text, char ret[static PATH_MAX])
+{
+	size_t n = 0;
+
+	for (; *text && n < PATH_MAX - 1; text++) {
+		if (*text == '\\' && strspn(text + 1, "01234567") >= 3) {
+			ret[n++] = (char)((text[1] - '0') << 6 | (text[2] - '0') << 3 |
+					  (text[3] - '0'));
+			text += 3;
+		} else {
+			ret[n++] = *text;
+		}
+	}
+	ret[n] = '\0';
+	return ret;
+}
+
+static bool is_within(const char *path, const char *directory)
+{
+	size_t n = strlen(directory);
+
+	return strncmp(path, directory, n) == 0 && (path[n] == '\0' || path[n] == '/');
+}
+
+/* Whether `text` has the whole path or address, so that "/srv/a" is not found in "/srv/ab". */
+static bool mentions(const char *text, const struct footprint_item *item)
+{
+	char name[PATH_MAX];
+	size_t n = strlen(unescape(item->name, name));
+
+	for (const char *at = text; n > 0 && (at = strstr(at, name)); at++) {
+		const char *end = at + n + (item->kind == FOOTPRINT_MOUNT && at[n] == '/');
+
+		if ((at == text || !(isalnum((unsigned char)at[-1]) || strchr("._", at[-1]))) &&
+		    (!*end || !(isalnum((unsigned char)*end) || strchr("._-:", *end))))
+			return true;
+	}
+	return false;
+}
+
+/* ---- what the kernel shows ---- */
+
+bool footprint_parse_mount(char *line, struct footprint_item *ret)
+{
+	char *tail = strstr(line, " - "), *field[6], *minor, *type;
+	uint64_t number[2];
+
+	if (!tail)
+		return false;
+	*tail = '\0';
+	tail += strlen(" - ");
+	for (size_t i = 0; i < 6; i++) /* ID, parent, device, root, mount point, options */
+		field[i] = strsep(&line, " ");
+	minor = field[5] ? strchr(field[2], ':') : NULL;
+	type = strsep(&tail, " ");
+	if (!minor || !tail || field[4][0] != '/')
+		return false;
+	*minor++ = '\0';
+	if (parse_u64(field[2], 0, UINT32_MAX, &number[0]) < 0 ||
+	    parse_u64(minor, 0, UINT32_MAX, &number[1]) < 0)
+		return false;
+	*ret = (struct footprint_item){
+		.kind = strcmp(type, "autofs") == 0 ? FOOTPRINT_AUTOMOUNT : FOOTPRINT_MOUNT,
+		.name = field[4],
+		.source = strsep(&tail, " "),
+		.id = makedev((unsigned int)number[0], (unsigned int)number[1]),
+		.candidate = strncmp(field[5], "rw", 2) == 0};
+	return true;
+}
+
+static int read_kernel(struct items *ret)
+{
+	struct footprint_item item;
+	char *rest, *line;
+	size_t size;
+	int r = file_load("/proc/self/mountinfo", TEXT_MAX, &ret->text, &size, NULL), n;
+
+	for (rest = ret->text; r >= 0 && (line = strsep(&rest, "\n"));)
+		if (footprint_parse_mount(line, &item))
+			r = items_add(ret, &item);
+	n = r < 0 ? r : net_list_addresses(&ret->addresses);
+	for (int i = 0; r >= 0 && i < n; i++) {
+		const struct net_local_address *address = &ret->addresses[i];
+		const char *family = address->family == AF_INET ? "inet" : "inet6";
+
+		item = (struct footprint_item){.kind = FOOTPRINT_ADDRESS,
+					       .name = address->text,
+					       .source = address->link_local ? "-" : family,
+					       .id = (uint64_t)address->link,
+					       .candidate = address->permanent};
+		if (!address->floating) /* it belongs to a resource of type fip */
+			r = items_add(ret, &item);
+	}
+	return n < 0 ? n : r;
+}
+
+/* The block device that `path` names; 0: none. */
+static uint64_t block_device(const char *path)
+{
+	struct stat st;
+
+	return strncmp(path, "/dev/", 5) == 0 && stat(path, &st) == 0 && S_ISBLK(st.st_mode)
+		       ? st.st_rdev
+		       : 0;
+}
+
+/* btrfs has an anonymous device number, so only its source names the block device. */
+static uint64_t device_of(const struct footprint_item *mount)
+{
+	char path[PATH_MAX];
+
+	return major(mount->id) ? mount->id : block_device(unescape(mount->source, path));
+}
+
+static uint64_t disk_sequence(uint64_t device)
+{
+	char path[64], line[32];
+	uint64_t sequence;
+
+	for (int partition = 0; partition < 2; partition++) {
+		(void)snprintf(path, sizeof path, "/sys/dev/block/%u:%u/%sdiskseq", major(device),
+			       minor(device), partition ? "../" : "");
+		if (file_line(path, line, sizeof line) &&
+		    parse_u64(line, 0, UINT64_MAX, &sequence) >= 0)
+			return sequence;
+	}
+	return 0;
+}
+
+/* A file system that is lazily unmounted, or mounted in another namespace, is in no mount table of
+ * ours. It still holds its device exclusively, and can still be written to. */
+static bool is_claimed(const struct footprint_item *mount)
+{
+	_cleanup_close_ int fd = -1;
+	char path[PATH_MAX];
+
+	if (block_device(unescape(mount->source, path)) != mount->block)
+		(void)snprintf(path, sizeof path, "/dev/block/%u:%u", major(mount->block),
+			       minor(mount->block));
+	fd = open(path, O_RDONLY | O_EXCL | O_NONBLOCK | O_CLOEXEC);
+	return fd < 0 && errno == EBUSY;
+}
+
+/* ---- records ---- */
+
+bool footprint_parse_record(char *line, struct footprint_item *ret)
+{
+	uint64_t number[6];
+
+	for (size_t i = 0; i < 6; i++)
+		if (!line || parse_u64(strsep(&line, " "), 0, UINT64_MAX, &number[i]) < 0)
+			return false;
+	if (!line || !strchr(line, ' ') || number[0] >= FOOTPRINT_KINDS)
+		return false;
+	*ret = (struct footprint_item){.kind = (enum footprint_kind)number[0],
+				       .baseline = number[1],
+				       .named = number[2],
+				       .id = number[3],
+				       .block = number[4],
+				       .sequence = number[5],
+				       .name = strsep(&line, " ")};
+	ret->source = line;
+	return true;
+}
+
+static const char *record_path(const struct request *request, const char *resource,
+			       char ret[static PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "%s/" RECORD_PREFIX "%s", request->run_directory, resource);
+	return ret;
+}
+
+/* A missing record is an empty one. The first two lines are the group and pending_since_us. */
+static int load_record(const struct request *request, const char *resource, struct items *ret)
+{
+	char path[PATH_MAX], *rest, *line;
+	struct footprint_item item;
+	size_t size;
+	int r = file_load(record_path(request, resource, path), TEXT_MAX, &ret->text, &size, NULL);
+
+	ret->group = "";
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	rest = ret->text;
+	ret->group = strsep(&rest, "\n");
+	if (!rest || parse_u64(strsep(&rest, "\n"), 0, UINT64_MAX, &ret->pending_since_us) < 0)
+		ret->pending_since_us = 0;
+	while (r >= 0 && (line = strsep(&rest, "\n")))
+		if (footprint_parse_record(line, &item))
+			r = items_add(ret, &item);
+	return r;
+}
+
+static int delete_record(const struct request *request)
+{
+	char path[PATH_MAX];
+
+	return unlink(record_path(request, request->resource, path)) < 0 && errno != ENOENT ? -errno
+											    : 0;
+}
+
+/* Atomic, but not synchronous: a reboot removes what the record describes. */
+static int save_record(const struct request *request, const struct items *record)
+{
+	char path[PATH_MAX], temporary[PATH_MAX];
+	FILE *file;
+
+	if (record->n == 0)
+		return delete_record(request);
+	(void)snprintf(temporary, sizeof temporary, "%s/." RECORD_PREFIX "%s",
+		       request->run_directory, request->resource);
+	file = fopen(temporary, "we");
+	if (!file)
+		return -errno;
+	(void)fprintf(file, "%s\n%" PRIu64 "\n", request->group, record->pending_since_us);
+	for_each_item (item, record)
+		(void)fprintf(file, "%d %d %d %" PRIu64 " %" PRIu64 " %" PRIu64 " %s %s\n",
+			      (int)item->kind, item->baseline, item->named, item->id, item->block,
+			      item->sequence, item->name, item->source);
+	if (fclose(file) != 0 ||
+	    rename(temporary, record_path(request, request->resource, path)) < 0)
+		return -errno;
+	return 0;
+}
+
+static bool is_same(const struct footprint_item *a, const struct footprint_item *b)
+{
+	return a->kind == b->kind && strcmp(a->name, b->name) == 0 &&
+	       (a->kind == FOOTPRINT_ADDRESS || a->id == b->id);
+}
+
+static const struct footprint_item *find_same(const struct items *items,
+					      const struct footprint_item *like)
+{
+	for_each_item (item, items)
+		if (is_same(item, like))
+			return item;
+	return NULL;
+}
+
+/* ---- what a start has added (rule G34) ---- */
+
+/* The system mounts these by itself, at boot or on access, and they may stay. */
+static bool is_system_mount(const struct items *record, const struct footprint_item *mount)
+{
+	FILE *fstab;
+	const struct mntent *entry;
+	char point[PATH_MAX];
+	bool found = false;
+
+	for_each_item (old, record)
+		if (old->kind == FOOTPRINT_AUTOMOUNT && is_within(mount->name, old->name))
+			return true;
+	(void)unescape(mount->name, point);
+	fstab = setmntent("/etc/fstab", "re");
+	while (fstab && !found && (entry = getmntent(fstab)))
+		found = strcmp(entry->mnt_dir, point) == 0 && !hasmntopt(entry, "noauto");
+	if (fstab)
+		(void)endmntent(fstab);
+	return found;
+}
+
+/* Whether the baseline had this file system, or an address of this family on this interface. */
+static bool has_relative(const struct items *record, const struct footprint_item *item)
+{
+	for_each_item (old, record)
+		if (old->baseline && old->kind == item->kind && old->id == item->id &&
+		    (item->kind != FOOTPRINT_ADDRESS || strcmp(old->source, item->source) == 0))
+			return true;
+	return false;
+}
+
+static bool is_in_configuration(const struct request *request, const struct footprint_item *item)
+{
+	for (char **at = request->options; *at; at++)
+		if (strncmp(*at, "word=", 5) == 0 && mentions(*at + 5, item))
+			return true;
+	return false;
+}
+
+static bool is_in_script(const struct request *request, const struct footprint_item *item)
+{
+	_cleanup_free_ char *text = NULL;
+	size_t size;
+
+	return file_load(option(request, "script="), SCRIPT_MAX, &text, &size, NULL) >= 0 &&
+	       mentions(text, item);
+}
+
+/*
+ * Decides whether a new item is part of the footprint, and completes it. Unless the resource
+ * names it, it must be able to harm the next owner: a writable file system on a block device that
+ * was not mounted before, or an additional static address. The first address of an interface is
+ * the node's own, or that of a bridge for containers.
+ */
+static bool adopt(const struct request *request, const struct items *record,
+		  struct footprint_item *item)
+{
+	if (item->kind == FOOTPRINT_AUTOMOUNT ||
+	    (item->kind == FOOTPRINT_MOUNT && is_system_mount(record, item)))
+		return false;
+	item->named = is_in_configuration(request, item) || is_in_script(request, item);
+	if (item->kind == FOOTPRINT_ADDRESS)
+		return item->id != LOOPBACK &&
+		       (item->named || (item->candidate && strcmp(item->source, "-") != 0 &&
+					has_relative(record, item)));
+	item->block = has_relative(record, item) ? 0 : device_of(item);
+	item->sequence = item->block ? disk_sequence(item->block) : 0;
+	return item->named || (item->block && item->candidate);
+}
+
+/*
+ * The footprint: what was recorded, and what is new since a pending baseline. A baseline stays
+ * pending if the start fails or holdfastd dies. It expires, because changes long after the start
+ * are more likely to be an administrator's. The strings of *ret belong to the arguments.
+ */
+static int evaluate(const struct request *request, const struct items *record,
+		    const struct items *kernel, struct items *ret)
+{
+	uint64_t window_us = 0;
+	int r = 0;
+
+	for_each_item (item, record)
+		if (r >= 0 && !item->baseline)
+			r = items_add(ret, item);
+	if (!record->pending_since_us ||
+	    parse_u64(option(request, "window="), 0, UINT64_MAX, &window_us) < 0 ||
+	    ha_time_since(clock_boot(), (ha_time){record->pending_since_us}) > window_us)
+		return r;
+	for_each_item (item, kernel) {
+		struct footprint_item copy = *item;
+
+		if (r >= 0 && !find_same(record, item) && adopt(request, record, &copy))
+			r = items_add(ret, &copy);
+	}
+	return r;
+}
+
+/* ---- what remains ---- */
+
+static bool is_declared_by_other(const struct request *request, const struct footprint_item *item)
+{
+	return mentions(option(request, "others="), item);
+}
+
+static bool has_better_claim(const struct request *request, const char *resource,
+			     const struct footprint_item *item)
+{
+	_cleanup_(items_done) struct items record = {0};
+	const struct footprint_item *same;
+
+	if (load_record(request, resource, &record) < 0)
+		return false;
+	same = find_same(&record, item);
+	if (!same)
+		return record.pending_since_us && !item->named; /* its start is still running */
+	return !same->baseline &&
+	       (same->named || !item->named || strcmp(record.group, request->group) == 0);
+}
+
+/* Resources that start at the same time see each other's items. Such an item is checked when the
+ * last of them stops, unless it can be told by its name whose it is. */
+static bool belongs_to_other(const struct request *request, const struct footprint_item *item)
+{
+	_cleanup_close_ int held = held_open(request->run_directory);
+	bool found = is_declared_by_other(request, item);
+	DIR *directory = opendir(request->run_directory);
+	const struct dirent *entry;
+
+	while (directory && held >= 0 && !found && (entry = readdir(directory))) {
+		const char *resource = entry->d_name + strlen(RECORD_PREFIX);
+
+		found = strncmp(entry->d_name, RECORD_PREFIX, strlen(RECORD_PREFIX)) == 0 &&
+			strcmp(resource, request->resource) != 0 &&
+			held_is_marked(held, resource) && has_better_claim(request, resource, item);
+	}
+	if (directory)
+		(void)closedir(directory);
+	return found;
+}
+
+static void describe(const struct footprint_item *item, char ret[static PROC_TEXT_SIZE])
+{
+	char source[PATH_MAX], point[PATH_MAX];
+
+	if (item->kind == FOOTPRINT_ADDRESS)
+		(void)snprintf(ret, PROC_TEXT_SIZE, "the node has the address %.45s", item->name);
+	else
+		(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is mounted on %.47s",
+			       unescape(item->source, source), unescape(item->name, point));
+}
+
+static bool recorded_item_remains(const struct request *request, const struct items *kernel,
+				  const struct footprint_item *item,
+				  char ret[static PROC_TEXT_SIZE])
+{
+	bool same_device = item->block && disk_sequence(item->block) == item->sequence;
+	bool shared = false;
+	char source[PATH_MAX];
+
+	for_each_item (found, kernel) {
+		bool elsewhere = same_device && found->kind == FOOTPRINT_MOUNT &&
+				 found->id == item->id && strcmp(found->source, item->source) == 0;
+
+		/* With lvs_support, IPaddr2 stops an address by moving it to loopback. */
+		if (!(is_same(found, item) || elsewhere) ||
+		    (found->kind == FOOTPRINT_ADDRESS && found->id == LOOPBACK))
+			continue;
+		if (!belongs_to_other(request, is_same(found, item) ? item : found)) {
+			describe(found, ret);
+			return true;
+		}
+		shared = true;
+	}
+	if (shared || !same_device || !is_claimed(item) || belongs_to_other(request, item))
+		return false;
+	(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is in use (lazy unmount, or another namespace)",
+		       unescape(item->source, source));
+	return true;
+}
+
+/* The block device for the parameter `device` of the Filesystem agent; 0: unknown, or none. */
+static uint64_t resolve_device(const char *spec)
+{
+	static const char *const tags[][2] = {{"UUID", "uuid"},		{"--uuid", "uuid"},
+					      {"-U", "uuid"},		{"LABEL", "label"},
+					      {"--label", "label"},	{"-L", "label"},
+					      {"PARTUUID", "partuuid"}, {"PARTLABEL", "partlabel"}};
+	char path[PATH_MAX];
+
+	for (size_t i = 0; i < sizeof tags / sizeof *tags; i++) {
+		size_t n = strlen(tags[i][0]);
+
+		if (strncmp(spec, tags[i][0], n) != 0)
+			continue;
+		(void)snprintf(path, sizeof path, "/dev/disk/by-%s/%s", tags[i][1],
+			       spec + n + strspn(spec + n, "= "));
+		return block_device(path);
+	}
+	return block_device(spec);
+}
+
+/* A mount on `point` counts unless it is provably of another disk than the configured one. */
+static const struct footprint_item *find_mount(const struct request *request,
+					       const struct items *kernel, const char *point)
+{
+	uint64_t device = resolve_device(option(request, "device="));
+	char path[PATH_MAX];
+
+	for_each_item (item, kernel)
+		if (item->kind == FOOTPRINT_MOUNT &&
+		    strcmp(unescape(item->name, path), point) == 0 &&
+		    (!device || !major(item->id) || item->id == device))
+			return item;
+	return NULL;
+}
+
+static const struct footprint_item *find_declared_mount(const struct request *request,
+							const struct items *kernel)
+{
+	const char *point = option(request, "mount=");
+	const struct footprint_item *found = *point ? find_mount(request, kernel, point) : NULL;
+	char canonical[PATH_MAX];
+
+	/* The literal path comes first, because realpath() hangs on a dead network mount. */
+	if (found || !*point || !realpath(point, canonical))
+		return found;
+	return find_mount(request, kernel, canonical);
+}
+
+static const struct footprint_item *find_declared_address(const struct request *request,
+							  const struct items *kernel)
+{
+	const char *given = option(request, "address=");
+	int family = strchr(given, ':') ? AF_INET6 : AF_INET;
+	bool on_loopback = strcmp(option(request, "nic="), "lo") == 0;
+	char text[INET6_ADDRSTRLEN];
+	struct in6_addr address;
+
+	(void)snprintf(text, sizeof text, "%.*s", (int)strcspn(given, "/"), given);
+	if (inet_pton(family, text, &address) != 1 ||
+	    !inet_ntop(family, &address, text, sizeof text))
+		return NULL;
+	for_each_item (item, kernel)
+		if (item->kind == FOOTPRINT_ADDRESS && strcmp(item->name, text) == 0 &&
+		    (item->id != LOOPBACK || on_loopback))
+			return item;
+	return NULL;
+}
+
+/* Rule G33. */
+static bool declared_item_exists(const struct request *request, const struct items *kernel,
+				 char ret[static PROC_TEXT_SIZE])
+{
+	const struct footprint_item *found = find_declared_mount(request, kernel);
+	const char *cgroup = option(request, "cgroup=");
+	char process[PROC_NAME_SIZE];
+
+	if (!found)
+		found = find_declared_address(request, kernel);
+	if (found)
+		describe(found, ret);
+	else if (*cgroup && proc_cgroup_is_populated(cgroup, process))
+		(void)snprintf(ret, PROC_TEXT_SIZE, "%s is in the unit's cgroup", process);
+	else
+		return false;
+	return true;
+}
+
+/* ---- actions: 0, FOOTPRINT_PRESENT or -errno ---- */
+
+static int observe(const struct request *request, bool before)
+{
+	_cleanup_(items_done) struct items record = {0}, kernel = {0}, footprint = {0};
+	int r = load_record(request, request->resource, &record);
+
+	if (r >= 0)
+		r = read_kernel(&kernel);
+	if (r >= 0)
+		r = evaluate(request, &record, &kernel, &footprint);
+	if (before) {
+		footprint.pending_since_us = clock_boot().us;
+		for_each_item (item, &kernel) {
+			item->baseline = true;
+			r = r < 0 ? r : items_add(&footprint, item);
+		}
+	}
+	return r < 0 ? r : save_record(request, &footprint);
+}
+
+static int check(const struct request *request, const struct items *footprint,
+		 char ret[static PROC_TEXT_SIZE])
+{
+	_cleanup_(items_done) struct items kernel = {0};
+	int r = read_kernel(&kernel);
+
+	if (r < 0)
+		return r;
+	if (declared_item_exists(request, &kernel, ret))
+		return FOOTPRINT_PRESENT;
+	for_each_item (item, footprint)
+		if (recorded_item_remains(request, &kernel, item, ret))
+			return FOOTPRINT_PRESENT;
+	return 0;
+}
+
+static int verify(const struct request *request)
+{
+	_cleanup_(items_done) struct items record = {0}, kernel = {0}, footprint = {0};
+	char process[PROC_NAME_SIZE] = "", evidence[PROC_TEXT_SIZE];
+	const char *cgroup = option(request, "cgroup=");
+	int r = load_record(request, request->resource, &record);
+
+	if (*cgroup && proc_cgroup_is_populated(cgroup, process))
+		proc_cgroup_terminate(cgroup, *option(request, "urgent=") ? PROC_TERM_GRACE_US
+									  : PROC_REST_GRACE_US);
+	if (r >= 0 && record.pending_since_us)
+		r = read_kernel(&kernel);
+	if (r >= 0)
+		r = evaluate(request, &record, &kernel, &footprint);
+	if (r >= 0 && record.pending_since_us)
+		r = save_record(request, &footprint);
+	if (r >= 0)
+		r = check(request, &footprint, evidence);
+	for (int i = 0; r == FOOTPRINT_PRESENT && i < SETTLE_TRIES; i++) {
+		(void)usleep(SETTLE_US);
+		r = check(request, &footprint, evidence);
+	}
+	if (r == FOOTPRINT_PRESENT)
+		report("reported success, but %s", evidence);
+	else if (r == 0 && process[0])
+		report("terminated %s, which the unit left running", process);
+	return r == 0 ? delete_record(request) : r;
+}
+
+static int probe(const struct request *request)
+{
+	char evidence[PROC_TEXT_SIZE];
+	int r = check(request, &(struct items){0}, evidence);
+
+	if (r == FOOTPRINT_PRESENT)
+		report("reported as stopped, but %s", evidence);
+	return r;
+}
+
+int footprint_main(int argc, char **argv)
+{
+	struct request request;
+	int r = -EINVAL;
+
+	if (argc < 4)
+		return FOOTPRINT_ERROR;
+	request = (struct request){argv[1], argv[2], argv[3], argv + 4};
+	if (strcmp(argv[0], "before") == 0 || strcmp(argv[0], "after") == 0)
+		r = observe(&request, strcmp(argv[0], "before") == 0);
+	else if (strcmp(argv[0], "verify") == 0)
+		r = verify(&request);
+	else if (strcmp(argv[0], "probe") == 0)
+		r = probe(&request);
+	else if (strcmp(argv[0], "forget") == 0)
+		r = delete_record(&request);
+	if (r < 0)
+		report("%s", strerror(-r));
+	return r < 0 ? FOOTPRINT_ERROR : r;
+}

@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The jobs that compare what a driver reports with the kernel (rules G33 to G35). Each is a stage
+ * of the operation that it belongs to, and falls within the time limit of that operation:
+ *
+ *   start:  before, driver, after (if the driver succeeded)
+ *   stop:   driver, verify (if the driver succeeded)
+ *   probe:  driver, probe (unless the driver found the resource running)
+ */
+#include "resource/env.h"
+#include "resource/footprint.h"
+#include "resource/held.h"
+#include "resource/internal.h"
+#include "util/log.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define OBSERVE_US (5 * USEC_PER_SEC)
+#define VERIFY_US  (20 * USEC_PER_SEC)
+#define WINDOW_US  (60 * USEC_PER_SEC) /* beyond the timeouts, for the restart of holdfastd */
+
+enum stage { STAGE_BEFORE, STAGE_AFTER, STAGE_VERIFY, STAGE_PROBE, STAGE_FORGET };
+
+struct verification {
+	enum stage stage;
+	uint32_t job, operation;
+	bool aborted;
+	struct resource_order order; /* STAGE_BEFORE; a reload invalidates its pointers */
+	uint8_t result;		     /* of the driver, as is `text` */
+	char text[EVENT_TEXT_SIZE];
+	bool lost; /* the resource failed while the answer to its start was held back */
+	char lost_text[EVENT_TEXT_SIZE];
+};
+
+static struct verification **slot_of(struct resources *r, uint16_t index)
+{
+	return &r->verifications[r->runs[index].number];
+}
+
+/* ---- arguments ---- */
+
+/* Adds the mount points and addresses that `config` declares, one a line. */
+static void print_declared(const struct resource_config *config, FILE *out)
+{
+	const char *point = config_mount_point(config);
+	struct env_builder b = env_begin(NULL);
+	char text[INET6_ADDRSTRLEN];
+	char **options;
+
+	if (point)
+		(void)fprintf(out, "%s\n", point);
+	if (config->fip && inet_ntop(config->fip->family, &config->fip->address, text, sizeof text))
+		(void)fprintf(out, "%s\n", text);
+	if (config->type->footprint)
+		config->type->footprint(config, NULL, &b);
+	options = env_end(&b);
+	for (char **at = options; at && *at; at++)
+		if (strncmp(*at, "mount=", 6) == 0 || strncmp(*at, "address=", 8) == 0)
+			(void)fprintf(out, "%s\n", strchr(*at, '=') + 1);
+	(void)exec_env_free(options);
+}
+
+static void add_others(const struct config *config, uint16_t index, struct env_builder *b)
+{
+	_cleanup_free_ char *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+
+	for (uint16_t i = 0; out && i < config->n_resources; i++)
+		if (i != index)
+			print_declared(&config->resources[i], out);
+	if (out && fclose(out) == 0)
+		env_add(b, "others=%s", text);
+	else
+		b->failed = true;
+}
+
+static bool is_declaration(const char *option)
+{
+	return strncmp(option, "word=", 5) != 0 && strncmp(option, "script=", 7) != 0;
+}
+
+/* Returns NULL on -ENOMEM. *ret_declares: the resource has a declared footprint. */
+static char **make_arguments(struct resources *r, uint16_t index, enum stage stage,
+			     bool *ret_declares)
+{
+	static const char *const actions[] = {"before", "after", "verify", "probe", "forget"};
+	const struct config *config = r->host.config;
+	const struct resource_config *resource = resources_at(r, index);
+	struct env_builder b = env_begin(NULL);
+	size_t first;
+
+	env_add(&b, "%s", actions[stage]);
+	env_add(&b, "%s", config->run_directory);
+	env_add(&b, "%s", resource->name);
+	env_add(&b, "%s", config->groups[resource->group].name);
+	first = b.n;
+	/* A demoted instance keeps running, and with it what the resource declares. */
+	if (stage != STAGE_VERIFY || !r->runs[index].role)
+		resource->type->footprint(resource, resources_state(r, resource->type), &b);
+	for (size_t i = first; !b.failed && i < b.n; i++)
+		*ret_declares |= is_declaration(b.env[i]);
+	env_add(&b, "window=%" PRIu64,
+		resource->start_timeout_us + resource->stop_timeout_us + (uint64_t)WINDOW_US);
+	if (r->runs[index].urgent)
+		env_add(&b, "urgent=true");
+	if (stage == STAGE_VERIFY)
+		add_others(config, index, &b);
+	return env_end(&b);
+}
+
+/* ---- the end of a stage ---- */
+
+static void start_driver(struct resources *r, uint16_t index, const struct resource_order *saved)
+{
+	struct resource_order order = resources_order_for(r, index, saved->operation);
+	struct exec_context context = saved->context;
+
+	context.group = order.context.group;
+	context.resource = order.context.resource;
+	order.context = context;
+	order.role = saved->role;
+	order.proven = saved->proven;
+	resources_call_driver(r, &order);
+}
+
+/* A stop that cannot be verified has failed. */
+static void judge_stop(struct verification *v, const struct proc_end *end)
+{
+	bool present = end->how == PROC_EXITED && end->code == FOOTPRINT_PRESENT && end->told;
+
+	v->result = end->how == PROC_EXITED && end->code == 0 ? RESOURCE_RESULT_OK
+							      : resource_result_of(end);
+	if (present || (v->result == RESOURCE_RESULT_OK && end->told))
+		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
+	else if (v->result != RESOURCE_RESULT_OK)
+		(void)snprintf(v->text, sizeof v->text, "the stop cannot be verified: %.60s",
+			       end->cut ? "the check did not finish in time" : end->text);
+}
+
+static void finish(struct resources *r, uint16_t index, struct verification *v,
+		   const struct proc_end *end)
+{
+	uint16_t number = r->runs[index].number;
+
+	if (v->stage == STAGE_VERIFY) {
+		judge_stop(v, end);
+	} else if (v->stage == STAGE_PROBE && end->how == PROC_EXITED &&
+		   end->code == FOOTPRINT_PRESENT) {
+		v->result = RESOURCE_RESULT_OK;
+		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
+	} else if (!proc_is_good(end) && !v->aborted) {
+		log_warning("cannot inspect the mounts and addresses of resource %s: %s",
+			    resources_at(r, index)->name, end->text);
+	}
+	if (v->stage != STAGE_BEFORE)
+		resources_finish(r, v->operation, v->result, v->text);
+	else if (v->aborted)
+		resources_finish(r, v->operation, RESOURCE_RESULT_TIMEOUT,
+				 "it was cancelled before it began");
+	else
+		start_driver(r, index, &v->order);
+	if (v->lost)
+		resources_lost(r, number, v->lost_text);
+}
+
+static void job_done(uint32_t job, const struct proc_end *end, void *userdata)
+{
+	struct resources *r = userdata;
+
+	/* The lease may have ended while this process was stalled. The core then cancels the start
+	 * in this turn, before its driver is called. */
+	r->host.turn(r->host.userdata);
+	for (uint16_t i = 0; i < r->host.config->n_resources; i++) {
+		_cleanup_free_ struct verification *v = NULL;
+
+		if (!*slot_of(r, i) || (*slot_of(r, i))->job != job)
+			continue;
+		v = TAKE_PTR(*slot_of(r, i));
+		if (r->runs[i].operation == v->operation)
+			finish(r, i, v, end);
+		r->host.turn(r->host.userdata);
+		return;
+	}
+}
+
+/* ---- the beginning of a stage ---- */
+
+/* Returns 1 if the job runs, 0 if there is nothing to do, or -errno. */
+static int begin(struct resources *r, uint16_t index, const struct verification *wanted)
+{
+	_cleanup_free_ struct verification *v = malloc(sizeof *v);
+	bool declares = false;
+	char **argv = make_arguments(r, index, wanted->stage, &declares);
+	const struct proc_program program = {.name = "verify",
+					     .argv = argv,
+					     .here = footprint_main,
+					     .mark = FOOTPRINT_REASON,
+					     .says = true,
+					     .limit_us = wanted->stage == STAGE_VERIFY ? VERIFY_US
+										       : OBSERVE_US,
+					     .ends_with_us = true};
+	int k = v && argv ? 0 : -ENOMEM;
+
+	if (k == 0 && (wanted->stage != STAGE_PROBE || declares))
+		k = proc_job_run(r->host.jobs, &program, job_done, r);
+	(void)exec_env_free(argv);
+	if (k <= 0)
+		return k;
+	*v = *wanted;
+	v->job = (uint32_t)k;
+	v->operation = r->runs[index].operation;
+	verify_cancel(r, r->runs[index].number);
+	*slot_of(r, index) = TAKE_PTR(v);
+	return 1;
+}
+
+/* What an instance does on all nodes cannot conflict; what its promotion does can. */
+static bool is_observed(const struct resources *r, uint16_t index)
+{
+	const struct resource_config *config = resources_at(r, index);
+
+	return config->type->footprint && (!config->everywhere || r->runs[index].role);
+}
+
+bool verify_before_start(struct resources *r, uint16_t index, const struct resource_order *order)
+{
+	const struct verification v = {.stage = STAGE_BEFORE, .order = *order};
+
+	return !order->stop && is_observed(r, index) && begin(r, index, &v) > 0;
+}
+
+bool verify_result(struct resources *r, uint16_t index, uint8_t result, const char *text)
+{
+	const struct resource_config *config = resources_at(r, index);
+	const struct run *run = &r->runs[index];
+	struct verification v = {.result = result};
+	int k;
+
+	if (!config->type->footprint)
+		return false;
+	(void)snprintf(v.text, sizeof v.text, "%s", text ? text : "");
+	if (run->operation & OPERATION_LOOK) {
+		/* Of a resource that we have started, "not running" is a failure, and a stop
+		 * follows. */
+		v.stage = STAGE_PROBE;
+		return result != RESOURCE_RESULT_OK && config->verify_stop && !config->everywhere &&
+		       !held_is_marked(r->held_fd, config->name) && begin(r, index, &v) > 0;
+	}
+	if (result != RESOURCE_RESULT_OK)
+		return false;
+	if (!run->stop && !run->demote) {
+		v.stage = STAGE_AFTER;
+		return is_observed(r, index) && begin(r, index, &v) > 0;
+	}
+	v.stage = config->verify_stop ? STAGE_VERIFY : STAGE_FORGET;
+	k = begin(r, index, &v);
+	if (k >= 0 || !config->verify_stop)
+		return k > 0;
+	(void)snprintf(v.text, sizeof v.text, "the stop cannot be verified: %s", strerror(-k));
+	resources_finish(r, run->operation, RESOURCE_RESULT_FAILED, v.text);
+	return true;
+}
+
+bool verify_abort(struct resources *r, uint16_t index, uint32_t operation)
+{
+	struct verification *v = *slot_of(r, index);
+
+	if (!v || v->operation != operation)
+		return false;
+	v->aborted = true;
+	proc_job_end(r->host.jobs, v->job);
+	return true;
+}
+
+bool verify_defer_loss(struct resources *r, uint16_t index, const char *text)
+{
+	struct verification *v = *slot_of(r, index);
+
+	if (!v || v->stage != STAGE_AFTER)
+		return false;
+	v->lost = true;
+	(void)snprintf(v->lost_text, sizeof v->lost_text, "%s", text ? text : "");
+	return true;
+}
+
+void verify_cancel(struct resources *r, uint16_t number)
+{
+	_cleanup_free_ struct verification *v = TAKE_PTR(r->verifications[number]);
+
+	if (v)
+		proc_job_end(r->host.jobs, v->job);
+}

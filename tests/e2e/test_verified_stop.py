@@ -1,0 +1,305 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""A stop counts only when the kernel confirms it (docs/resource-agents.md)."""
+import contextlib
+import glob
+import os
+import shutil
+import signal
+from pathlib import Path
+
+import pytest
+
+from lib import BIN, PORT, VIP, Cluster, Skipped, sh
+
+pytestmark = pytest.mark.root
+
+
+def write(path, text, mode=0o644):
+    Path(path).parent.mkdir(parents=True, exist_ok=True)
+    Path(path).write_text(text, encoding='ascii')
+    Path(path).chmod(mode)
+
+
+def group(name, resources, nodes='"n1", "n2"', more=''):
+    return (f'{{ name = "{name}"; nodes = [ {nodes} ]; accept_split_brain_risk = true; {more}'
+            f' resources = ( {resources} ); }}')
+
+
+def wait_event(c, node, name, *words):
+    def seen():
+        return c.status(node) and [e for e in c.events(node, name)
+                                   if all(word in e['message'] for word in words)]
+    return c.wait(f'the event {name} with {words}', seen)
+
+
+# ---- mounts and addresses ----
+
+# Like heartbeat:Filesystem, it overlooks its own mount while the file "blind" exists.
+AGENT = """#!/bin/sh
+mounted() { [ ! -e DIR/blind ] && mountpoint -q "$OCF_RESKEY_directory"; }
+case $1 in
+start) mounted || mount -t tmpfs "$OCF_RESKEY_device" "$OCF_RESKEY_directory" ;;
+stop) ! mounted || umount "$OCF_RESKEY_directory" ;;
+monitor) mounted || exit 7 ;;
+*) exit 3 ;;
+esac
+"""
+SCRIPT = """#!/bin/sh
+case $1 in
+start) ip addr replace fd90::77/64 dev eth0 nodad ;;
+stop) [ -e DIR/blind ] || ip addr del fd90::77/64 dev eth0 ;;
+esac
+exit 0
+"""
+
+
+class Liars(Cluster):
+    """Each node has its own mount namespace. n2 boots with the file system mounted."""
+
+    def own_mounts(self, node):
+        at_boot = f'mount -t tmpfs shared {self.dir}/data;' if node == 'n2' else ''
+        return f'mount --bind {self.dir}/agents /usr/lib/ocf/resource.d; {at_boot}'
+
+    def is_mounted(self, node):
+        return f' {self.dir}/data ' in Path(f'/proc/{self.agents[node].pid}/mounts').read_text()
+
+    def unmount(self, node):
+        sh('nsenter', '-m', '-t', str(self.agents[node].pid), 'umount', f'{self.dir}/data')
+
+
+def test_agent_and_script_leave_things_behind(use_cluster):
+    """Case ocf-2, for a probe, the stop of an OCF agent, and the stop of a script."""
+    c = Liars(witnesses=['n3'])
+    write(f'{c.dir}/agents/site/Filesystem', AGENT.replace('DIR', c.dir), 0o755)
+    write(f'{c.dir}/script', SCRIPT.replace('DIR', c.dir), 0o755)
+    os.mkdir(f'{c.dir}/data')
+    blind = Path(f'{c.dir}/blind')
+    blind.touch()
+    files = (f'{{ type = "ocf"; name = "fs"; agent = "site:Filesystem"; parameters = '
+             f'{{ device = "shared"; directory = "{c.dir}/data"; }}; }}')
+    script = (f'{{ type = "exec"; name = "ip"; start = [ "{c.dir}/script", "start" ]; '
+              f'stop = [ "{c.dir}/script", "stop" ]; }}')
+    c.groups = f'( {group("files", files, more="autostart = false;")}, {group("app", script)} )'
+    use_cluster(c.up())
+
+    wait_event(c, 'n2', 'resource-found', 'reported as stopped, but shared is mounted on')
+    blind.unlink()
+    for node in c.names:
+        c.wait_members(node, c.names)
+    c.cli('n1', 'group', 'start', 'files', 'n1')
+    c.wait_group('n1', 'files', current=['n1'])
+    owner = c.wait_group('n1', 'app')['current']
+    other = 'n2' if owner == 'n1' else 'n1'
+    assert c.is_mounted('n1') and not c.is_mounted('n2')
+
+    blind.touch()
+    c.cli('n1', 'group', 'move', 'files', 'n2', check=False)
+    c.cli('n1', 'group', 'move', 'app', other, check=False)
+    wait_event(c, 'n1', 'resource-stop-failed', f'success, but shared is mounted on {c.dir}/data')
+    wait_event(c, owner, 'resource-stop-failed', 'success, but the node has the address fd90::77')
+    assert c.is_mounted('n1') and not c.is_mounted('n2')
+    assert 'fd90::77' not in c.run_in(other, 'ip', 'addr').stdout
+
+    blind.unlink()
+    c.unmount('n1')
+    c.cli('n1', 'group', 'start', 'files', 'n2', check=False)
+    c.wait_group('n1', 'files', current=['n2'])
+
+
+# ---- the lease filter ----
+
+ASK = f"""import socket
+s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+s.settimeout(0.5)
+s.sendto(b'who', ('{VIP}', {PORT}))
+try:
+    print(s.recv(64).split(b'\\0')[0].decode())
+except OSError:
+    pass
+"""
+
+
+def test_filter_outlasts_the_address(use_cluster):
+    """Case net-11: through DNAT a service answers without the address, until it has stopped."""
+    c = Cluster()
+    c.make_service()
+    fip = f'{{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }}'
+    c.groups = f'( {group("web", fip + ", " + c.service("app", timeout="10m"))} )'
+    use_cluster(c.up())
+    c.wait_stable()
+    owner = c.wait_group('n3', 'web')['current']
+    c.run_in(owner, 'nft', 'add table ip n; add chain ip n p { type nat hook prerouting priority 0;'
+             f' }}; add rule ip n p ip daddr {VIP} dnat to {c.address(owner, 0)}')
+    c.run_in('c', 'ip', 'neigh', 'replace', VIP, 'lladdr', c.macs[owner], 'dev', 'eth0')
+
+    def answers():
+        return c.run_in('c', '/usr/bin/python3', '-IS', '-c', ASK).stdout.strip() == owner
+    c.wait('the owner to answer', answers)
+    c.order('app', 'slow-stop')
+    c.deafen(owner)
+    c.wait('the address to be removed', lambda: not c.has_address(owner))
+    assert not answers()
+
+    # Neither the cleanup after a crash nor the next daemon may lift the filter.
+    c.kill_agent(owner)
+    c.run_in(owner, f'{BIN}/holdfastd', '--cleanup', '--config', f'{c.dir}/{owner}/conf')
+    assert not answers()
+    os.unlink(f'{c.dir}/{owner}/run/memory')
+    stops = c.told('app').count((owner, 'stop'))
+    c.start(owner)
+    c.wait('the next stop', lambda: c.told('app').count((owner, 'stop')) > stops)
+    assert not answers()
+
+    # Afterwards the node must be able to reach the address as a client, or to forward to it.
+    c.repair('app', 'slow-stop')
+    c.wait('the filter to be lifted', answers)
+
+
+# ---- real systemd ----
+
+SYSTEMD = '/lib/systemd/systemd'
+# The node boots with none of the machine's units, and cannot change its settings or devices.
+BOOT = """set -e
+mount -t proc proc /proc
+mount --bind -o ro /proc/sys /proc/sys
+umount -l /sys
+mount -t sysfs -o ro sysfs /sys
+mount -t cgroup2 cgroup2 /sys/fs/cgroup
+mount -t bpf bpf /sys/fs/bpf
+mount -t tmpfs -o mode=755 dev DIR/dev
+cp -a /dev/null /dev/zero /dev/random /dev/urandom DIR/dev
+mkdir DIR/dev/shm DIR/dev/pts
+: >DIR/dev/console
+mount --bind DIR/console DIR/dev/console
+mount --move DIR/dev /dev
+for directory in /run /var/log /var/lib/systemd; do mount -t tmpfs -o mode=755 none $directory; done
+mount -t overlay -o lowerdir=/etc,upperdir=DIR/etc,workdir=DIR/etc.work etc /etc
+exec env -i container=holdfast-test SYSTEMD_GENERATOR_PATH=DIR/none \
+    SYSTEMD_ENVIRONMENT_GENERATOR_PATH=DIR/none \
+    SYSTEMD_UNIT_PATH=/run/systemd/transient:/run/systemd/system:DIR/units \
+    SYSTEMD --unit=holdfast.service --log-target=console
+"""
+UNITS = {
+    'dbus.socket': '[Socket]\nListenStream=/run/dbus/system_bus_socket',
+    'dbus.service': 'Requires=dbus.socket\nAfter=dbus.socket\n[Service]\nType=notify\n'
+                    'ExecStart=/usr/bin/dbus-daemon --system --address=systemd: --nofork'
+                    ' --nopidfile --systemd-activation',
+    'systemd-logind.service': 'Requires=dbus.service\nAfter=dbus.service\n[Service]\nType=notify\n'
+                              'ExecStart=/lib/systemd/systemd-logind',
+    'user-runtime-dir@.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\n'
+                                 'ExecStart=/bin/mkdir -p /run/user/%i',
+    'user@.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true',
+    'systemd-user-sessions.service': '[Service]\nType=oneshot\nExecStart=/bin/true',
+    'holdfast.service': 'Requires=systemd-logind.service\nAfter=systemd-logind.service\n[Service]\n'
+                        f'ExecStart={BIN}/holdfastd --config DIR/n1/conf --node n1\n'
+                        'StandardOutput=append:DIR/n1.log\nKillMode=process\nDelegate=\n'
+                        'Restart=on-failure\nRestartSec=200ms',
+    'sloppy.service': '[Service]\nKillMode=process\n'
+                      'ExecStart=/bin/sh -c "sleep 7003 & exec sleep 7000"',
+    'dhcp.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=DIR/packet',
+    'privileged.service': '[Service]\nType=notify\nNotifyAccess=all\nExecStart=+DIR/packet stay',
+}
+PACKET = """#!/usr/bin/python3 -IS
+import os, signal, socket, sys
+packets = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
+if sys.argv[1:]:
+    ready = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+    ready.sendto(b'READY=1', os.environ['NOTIFY_SOCKET'])
+    signal.pause()
+"""
+# Like mysqld_safe, the supervisor brings its server back. The stop overlooks both.
+LOGIN = """#!/bin/sh
+case $1 in
+start) $2 -s /bin/sh - nobody -c "setsid sh -c 'while :; do sleep $3; done' >/dev/null 2>&1 &" ;;
+esac
+exit 0
+"""
+
+
+class Booted(Cluster):
+    """One node on which systemd is PID 1, with D-Bus and logind, in namespaces of its own."""
+
+    def __init__(self):
+        super().__init__(nodes=1, agent='realtime = false;')
+        self.cgroup = f'{self.cgroups()[0]}/{self.ns("n1")}'
+
+    def start(self, node, programs=None):
+        for name, text in UNITS.items():
+            write(f'{self.dir}/units/{name}',
+                  f'[Unit]\nDefaultDependencies=no\n{text}\n'.replace('DIR', self.dir))
+        for name in ('dev', 'etc', 'etc.work'):
+            os.mkdir(f'{self.dir}/{name}')
+        write(f'{self.dir}/console', '')
+        write(f'{self.dir}/boot', BOOT.replace('DIR', self.dir).replace('SYSTEMD -', SYSTEMD + ' -'))
+        os.mkdir(self.cgroup)
+        self.agents[node] = self.spawn_here(
+            ['sh', '-c', f'echo 0 >{self.cgroup}/cgroup.procs && exec "$@"', 'sh',
+             'nsenter', f'--net=/run/netns/{self.ns(node)}', 'unshare', '--pid', '--fork',
+             '--mount', '--cgroup', '--ipc', '--uts', 'sh', f'{self.dir}/boot'], f'{node}.log')
+
+    def processes_named(self, *words):
+        """The cgroups of the node's processes whose command line contains these arguments."""
+        found = {}
+        for path in Path(self.cgroup).rglob('cgroup.procs'):
+            with contextlib.suppress(OSError):
+                for pid in path.read_text().split():
+                    with contextlib.suppress(OSError):
+                        if '\0'.join(words) in Path(f'/proc/{pid}/cmdline').read_text():
+                            found[int(pid)] = path.parent.name
+        return found
+
+    def systemctl(self, *args):
+        sh('nsenter', '-a', '-t', str(self.tree('n1')[1]), 'systemctl', *args)
+
+    def remove_cgroups(self):
+        events = Path(f'{self.cgroup}/cgroup.events')
+        self.wait('its cgroup to be empty',
+                  lambda: not events.exists() or 'populated 0' in events.read_text())
+        for directory, _, _ in os.walk(self.cgroup, topdown=False):
+            os.rmdir(directory)
+
+
+def test_under_systemd(use_cluster):
+    """Cases ocf-1 and net-1, and a unit that leaves a process behind."""
+    if not (os.path.exists(SYSTEMD) and shutil.which('dbus-daemon')
+            and any(glob.glob(f'{lib}/security/pam_systemd.so') for lib in ('/lib/*', '/lib64'))):
+        raise Skipped('systemd, D-Bus or pam_systemd is not installed')
+    c = Booted()
+    write(f'{c.dir}/login', LOGIN, 0o755)
+    write(f'{c.dir}/packet', PACKET, 0o755)
+    tools = {'su': '7001', 'runuser': '7002'}
+    resources = [f'{{ type = "exec"; name = "{tool}"; ' + ''.join(
+        f'{verb} = [ "{c.dir}/login", "{verb}", "{tool}", "{mark}" ]; '
+        for verb in ('start', 'stop')) + '}' for tool, mark in tools.items()]
+    resources.append('{ type = "systemd"; name = "sloppy"; unit = "sloppy.service"; }')
+    groups = [group('db', ', '.join(resources), '"n1"')]
+    groups += [group(f'{name}-group', f'{{ type = "systemd"; name = "{name}"; unit = '
+                     f'"{name}.service"; isolate_on_quorum_loss = true; }}', '"n1"')
+               for name in ('dhcp', 'privileged')]
+    c.groups = f'( {", ".join(groups)} )'
+    use_cluster(c.up())
+
+    c.wait_group('n1', 'db')
+    for mark in tools.values():
+        servers = c.wait('the server', lambda: c.processes_named('sleep', mark))
+        assert all(cgroup.startswith('session-') for cgroup in servers.values())
+    wait_event(c, 'n1', 'resource-start-failed', 'dhcp.service has failed', 'packet sockets')
+    wait_event(c, 'n1', 'resource-start-failed', 'privileged', 'a socket of family AF_PACKET')
+
+    # The processes stay ours across a restart of the daemon.
+    daemon = min(c.processes_named(f'{BIN}/holdfastd', '--config'))
+    os.kill(daemon, signal.SIGKILL)
+    c.wait('the daemon to end', lambda: not os.path.exists(f'/proc/{daemon}'))
+    c.wait_group('n1', 'db')
+    c.cli('n1', 'group', 'stop', 'db')
+    c.wait_group('n1', 'db', 'Offline')
+    assert not c.processes_named('sleep 700') and not c.processes_named('sleep', '700')
+    wait_event(c, 'n1', 'resource-offline', 'terminated sleep (PID', 'which the unit left running')
+
+    # A probe finds the processes of a unit that systemd calls inactive.
+    c.systemctl('start', 'sloppy.service')
+    c.wait('its process', lambda: c.processes_named('sleep', '7003'))
+    c.systemctl('stop', 'sloppy.service')
+    c.systemctl('restart', 'holdfast.service')
+    c.wait('the daemon', lambda: c.status('n1'))
+    wait_event(c, 'n1', 'resource-found', 'reported as stopped, but sleep (PID')
