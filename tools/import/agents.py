@@ -115,7 +115,7 @@ def make_disk(made, options, note):
     if tag:
         device = f'{"LABEL" if tag.group(1) == "L" else "UUID"}={tag.group(2)}'
     mount_options = re.sub(r'^-o\s*', '', options.peek('options', '').strip())
-    if (fstype in NETWORK_FS or fstype.startswith('fuse') or re.search(r'\b(r?bind|loop|_netdev)\b', mount_options)
+    if (fstype in NETWORK_FS or fstype.startswith('fuse') or re.search(r'\b(r?bind|loop)\b', mount_options)
             or not re.match(r'/dev/\S+$|(LABEL|UUID|PARTLABEL|PARTUUID)=\S+$', device)):
         return False
     made['type'], made['device'] = 'disk', device
@@ -129,6 +129,17 @@ def make_disk(made, options, note):
     for name in ('device', 'fstype', 'options', 'directory', 'run_fsck', 'force_unmount', 'fast_stop', 'force_clones'):
         options.take(name)
     return True
+
+
+def source_address_of(made, resources):
+    """The floating IP among `resources` whose key `source` can replace this IPsrcaddr, or None."""
+    parameters = made.get('parameters', {})
+    if (made.get('agent') != 'heartbeat:IPsrcaddr' or parameters.get('table', '') not in ('', 'main')
+            or parameters.get('destination', '') not in ('', '0.0.0.0/0', '::/0')):
+        return None
+    address = address_of(parameters.get('ipaddress'))
+    return next((r for r in resources if r['type'] == 'fip'
+                 and address_of(r['address'].partition('/')[0]) == address), None)
 
 
 OF_OURS = {'IPaddr2': make_address, 'IPaddr': make_address, 'IPv6addr': make_address, 'Filesystem': make_disk}

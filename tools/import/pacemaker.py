@@ -3,7 +3,7 @@
 import re
 
 import corosync
-from agents import put_parameters, seconds
+from agents import put_parameters, seconds, source_address_of
 from cib import Cib
 from deciders import Addresses, has_programs, protect
 from place import make_groups, order_groups, score_on
@@ -50,6 +50,10 @@ class Pacemaker:
     def lost(self, settings, text):
         """What the judge refused."""
         self.cib.lost(settings.at if isinstance(settings.at, Node) else self.cib.conf, text)
+
+    def remark(self, settings, text):
+        """Lists an imported object as one to check."""
+        self.cib.remark(settings.at if isinstance(settings.at, Node) else self.cib.conf, text)
 
     # ---- nodes ----
 
@@ -235,8 +239,34 @@ class Pacemaker:
                     self.cib.lost(unit.node, f'a resource can depend on at most {DEPENDS_MAX} others')
                     resource['depends'] = resource['depends'][:DEPENDS_MAX]
                 resources.append(resource)
-        made['resources'] = resources
+        made['resources'] = self.merge_source_addresses(resources)
         return made
+
+    def merge_source_addresses(self, resources):
+        """Replaces each IPsrcaddr by the key `source` of the floating IP that it names."""
+        for agent in list(resources):
+            fip = source_address_of(agent, resources)
+            others = [r for r in resources if r is not agent]
+            if not fip:
+                continue
+            inherited = [fip['name'], *agent.get('depends', [])]
+            depends = {}
+            for resource in others:
+                if agent['name'] in resource.get('depends', []):
+                    names = dict.fromkeys(resource['depends'] + inherited)
+                    depends[resource['name']] = [name for name in names if name not in
+                                                 (agent['name'], resource['name'])]
+            if any(len(names) > DEPENDS_MAX for names in depends.values()):
+                continue
+            for resource in others:
+                if resource['name'] in depends:
+                    resource['depends'] = depends[resource['name']]
+                    if not resource['depends']:
+                        del resource['depends']
+            fip['source'] = True
+            self.remark(agent, f'imported as source = true of the floating IP {fip["name"]}')
+            resources = others
+        return resources
 
     def put_waits(self, group, made):
         resources = made.pop('resources')

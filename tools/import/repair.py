@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The result is judged by `config check`. What that refuses is taken out, with its reason, and what needs it does not start alone."""
 import json
+import re
 import subprocess
 import tempfile
 
@@ -120,6 +121,14 @@ class Repair:
         return True
 
 
+def note_agent_faults(source, writer, problems):
+    """Lists the known faults of resource agents, which `config check` reports, as settings to check."""
+    for line, _, text in problems:
+        fault = re.search(r'known fault of agent .*', text)
+        if fault and 0 < line <= len(writer.places):
+            source.remark(writer.places[line - 1][0], fault.group())
+
+
 def settle(tool, source, config):
     """(Writer of the result, [(line, "error" or "warning", text)] that is left to people, or None if nobody could judge it)."""
     repair = Repair(config, source.lost) if source.mends else None
@@ -135,4 +144,5 @@ def settle(tool, source, config):
                 mended |= repair.mend(place, text)
         if not mended:
             break
+    note_agent_faults(source, writer, problems or [])
     return writer, problems
