@@ -138,8 +138,8 @@ struct fence_driver {
 	/* May be NULL. `list` prints NAME,ALIAS lines to `out`. */
 	fence_query_fn *list;
 	/*
-	 * Required with FENCE_ACTION_IDENTIFY. Prints the lines uuid=TEXT, serial=TEXT and name=TEXT
-	 * as the device reports them, and omits those that it does not have.
+	 * Required with FENCE_ACTION_IDENTIFY. Prints the lines uuid=TEXT, serial=TEXT and
+	 * name=TEXT as the device reports them, and omits those that it does not have.
 	 */
 	fence_query_fn *identify;
 	/* Required with FENCE_ACTION_CERTIFICATE. */

@@ -30,7 +30,7 @@ struct redfish_request {
 /* What is known about a request that got no reply. */
 enum redfish_delivery {
 	REDFISH_NOT_SENT,
-	REDFISH_MAYBE_LOST, /* the BMC closed a reused connection, perhaps before it read anything */
+	REDFISH_MAYBE_LOST, /* the BMC closed a reused connection, perhaps without reading it */
 	REDFISH_SENT,
 };
 

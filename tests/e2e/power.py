@@ -62,11 +62,12 @@ class Bmc:
         self.cluster, self.node = cluster, node
         self.dir = f'{cluster.dir}/{node}.bmc'
         self.address, self.process = f'10.80.0.{100 + int(node[1:])}', None
-        # SMBIOS, and with it most BMCs, store the first three fields of a UUID in little-endian order.
+        # Like most BMCs, ipmi_sim sends it with the first three fields in little-endian order.
         self.uuid = uuid.uuid5(uuid.NAMESPACE_DNS, node)
         os.makedirs(self.dir, exist_ok=True)
         peers.write(self.dir + '/lan.conf', peers.LAN.format(address=self.address, port=623, more='', here=peers.HERE,
-                                                             dir=self.dir, guid=self.uuid.bytes_le.hex()))
+                                                             dir=self.dir,
+                                                             guid=self.uuid.bytes_le.hex()))
         peers.write(self.dir + '/bmc.emu', peers.EMU)
         peers.write(self.dir + '/power', '1\n')
         self.behave('honest')
@@ -77,8 +78,8 @@ class Bmc:
 
     def start_redfish(self):
         """Starts the Redfish service of this BMC. It controls the same machine as ipmi_sim."""
-        self.cluster.spawn('bmc', [sys.executable, redfish_emulator.__file__, self.address, self.dir,
-                                   str(self.uuid), self.node], f'{self.node}.redfish.log')
+        self.cluster.spawn('bmc', [sys.executable, redfish_emulator.__file__, self.address,
+                                   self.dir, str(self.uuid), self.node], f'{self.node}.redfish.log')
         self.cluster.wait(f'the Redfish service of {self.node}',
                           lambda: os.path.exists(self.dir + '/listening'))
 

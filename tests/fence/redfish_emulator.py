@@ -38,12 +38,13 @@ def openssl(*arguments):
 class Certificate:
     """A self-signed certificate for the loopback addresses. One in `directory` is reused."""
 
-    def __init__(self, directory, names='IP:127.0.0.1,IP:::1', key=('ec', 'ec_paramgen_curve:P-256')):
+    def __init__(self, directory, names='IP:127.0.0.1,IP:::1'):
         self.path, self.key = f'{directory}/certificate.pem', f'{directory}/key.pem'
         if not os.path.exists(self.path):
             os.makedirs(directory, exist_ok=True)
-            openssl('req', '-x509', '-newkey', key[0], '-pkeyopt', key[1], '-nodes', '-days', '30',
-                    '-subj', '/CN=emulated BMC', '-addext', f'subjectAltName={names}',
+            openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256',
+                    '-nodes', '-days', '30', '-subj', '/CN=emulated BMC',
+                    '-addext', f'subjectAltName={names}',
                     '-addext', 'keyUsage=digitalSignature,keyCertSign',
                     '-keyout', self.key, '-out', self.path)
             os.chmod(self.path, 0o644)
@@ -168,7 +169,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         time.sleep(bmc.request_latency)
         with bmc.lock:
             bmc.requests.append((self.command, self.path))
-            bmc.credentials_seen |= any(h in self.headers for h in ('Authorization', 'X-Auth-Token'))
+            bmc.credentials_seen |= 'Authorization' in self.headers or b'Password' in self.body
         reply = bmc.intercept(self) or bmc.answer(self)
         if reply is DROP:
             self.close_connection = True

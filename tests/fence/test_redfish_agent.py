@@ -303,7 +303,8 @@ def test_starting_bmc_is_not_believed(bmc):
     assert bmc.system.state() == 'Off'
 
 
-@pytest.mark.parametrize('reply', [DROP, error(500, 'InternalError', 'Failed.')], ids=['drop', '500'])
+@pytest.mark.parametrize('reply', [DROP, error(500, 'InternalError', 'Failed.')],
+                         ids=['drop', '500'])
 def test_doubtful_command_is_repeated_once(bmc, reply):
     """The BMC may have queued the command. It reads off only after three more rounds."""
     seen = intercept(bmc, 'POST', reply)

@@ -6,6 +6,7 @@
 #include "fence/agents/api_internal.h"
 #include "fence/agents/ipmi.h"
 #include "fence/agents/modbus.h"
+#include "fence/agents/redfish.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -22,6 +23,10 @@ static const struct fence_driver drivers[] = {
 	{.name = "modbus",
 	 .params = fence_modbus_params,
 	 .n_params = FENCE_MODBUS_PARAMS,
+	 .actions = ALL},
+	{.name = "redfish",
+	 .params = fence_redfish_params,
+	 .n_params = FENCE_REDFISH_PARAMS,
 	 .actions = ALL},
 };
 
@@ -61,6 +66,17 @@ static void check_modbus(const struct fence_args *args, struct fence_error *erro
 	error->text[0] = '\0';
 }
 
+static void check_redfish(const struct fence_args *args, struct fence_error *error)
+{
+	struct redfish_settings s;
+
+	if (redfish_settings(args, &s, error) < 0)
+		return;
+	assert(strchr(s.host, ':') && !strpbrk(s.host, "/@?# "));
+	assert(s.root[0] == '/' && (s.system[0] == '/' || !fence_string(args, "systems_uri")));
+	assert(!s.pin || (!s.insecure && strncmp(s.pin, "sha256//", 8) == 0));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
 	for (size_t d = 0; d < FENCE_LENGTH(drivers); d++) {
@@ -76,7 +92,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 		if (r >= 0)
 			r = fence_args_check(&args, &error);
 		if (r >= 0 && args.action != FENCE_ACTION_METADATA) {
-			(d == 0 ? check_ipmi : check_modbus)(&args, &error);
+			(d == 0	  ? check_ipmi
+			 : d == 1 ? check_modbus
+				  : check_redfish)(&args, &error);
 			assert(fence_seconds_us(&args, "power_timeout") <= 86400 * USEC_PER_SEC);
 		} else if (r < 0) {
 			assert(error.text[0] && error.final);

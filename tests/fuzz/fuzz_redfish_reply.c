@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * What a BMC sends to fence_holdfast_redfish, as a body and as a Location header. Only the power
+ * state Off yields off, links stay on the BMC, and no text can add a line to the agent's output.
+ */
+#include "fence/agents/redfish.h"
+#include "util/utf8.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
+
+#define HOST   "bmc:443"
+#define SYSTEM "/redfish/v1/Systems/1"
+
+static void check_path(const char *path)
+{
+	assert(path[0] == '/' && path[1] != '/' && strlen(path) < REDFISH_PATH_SIZE);
+	assert(utf8_is_printable(path) && !strchr(path, ' ') && !strstr(path, "/../"));
+}
+
+static void check_error(const struct fence_error *error)
+{
+	assert(strstr(error->text, HOST) && !strchr(error->text, '\n'));
+}
+
+static void check_system(const json_t *json)
+{
+	const json_t *state = json_object_get(json, "PowerState");
+	struct redfish_system system;
+	struct fence_error error;
+
+	if (redfish_system_parse(json, HOST, SYSTEM, &system, &error) < 0) {
+		check_error(&error);
+		return;
+	}
+	if (system.state == REDFISH_STATE_OFF)
+		assert(json_string_length(state) == 3 &&
+		       strcasecmp(json_string_value(state), "Off") == 0);
+	if (system.reset[0]) {
+		check_path(system.reset);
+		assert(strncmp(system.reset, "/redfish/v1/Systems/2", strlen(SYSTEM)) != 0);
+	}
+	assert(utf8_is_printable(system.uuid) && utf8_is_printable(system.serial) &&
+	       utf8_is_printable(system.name) && utf8_is_printable(system.state_text));
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+{
+	char path[REDFISH_PATH_SIZE], message[REDFISH_TEXT_SIZE], *body = calloc(1, n + 1);
+	struct fence_error error;
+	json_t *json;
+
+	assert(body);
+	if (n > 0)
+		memcpy(body, data, n);
+	if (redfish_link(HOST, body, path) >= 0) {
+		check_path(path);
+		assert(!redfish_is_other_system(path, path));
+	}
+	json = redfish_parse(body, n);
+	check_system(json);
+	if (redfish_only_member(json, HOST, path, &error) < 0) {
+		check_error(&error);
+	} else {
+		check_path(path);
+		assert(json_array_size(json_object_get(json, "Members")) == 1);
+	}
+	redfish_message(json, message);
+	assert(utf8_is_printable(message));
+	(void)redfish_is_session_limit(json);
+	(void)redfish_task_failed(200, json);
+	json_decref(json);
+	free(body);
+	return 0;
+}

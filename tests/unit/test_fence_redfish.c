@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Parameters and reply parsers of the Redfish driver. */
+#include "fence/agents/api_internal.h"
+#include "fence/agents/redfish.h"
+#include "tests/unit/test.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define HOST   "bmc:443"
+#define SYSTEM "/redfish/v1/Systems/1"
+#define TYPE   "'@odata.type':'#ComputerSystem.v1_5_0.ComputerSystem'"
+#define LOGIN  "action=off\nusername=u\npassword=p\n"
+#define PIN    "sha256//47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU="
+
+#define assert_contains(text, part) assert_non_null(strstr(text, part))
+
+static struct fence_error error;
+static struct fence_args args;
+static struct redfish_settings settings;
+static struct redfish_system found;
+
+/* The error, or "". */
+static const char *configure(const char *text)
+{
+	static const struct fence_driver driver = {.name = "redfish",
+						   .params = fence_redfish_params,
+						   .n_params = FENCE_REDFISH_PARAMS,
+						   .actions = ~0U};
+	static char input[1024];
+
+	strcpy(input, text);
+	assert_int_equal(fence_args_init(&args, &driver, &error), 0);
+	assert_int_equal(fence_input_parse(&args, input, strlen(input), &error), 0);
+	assert_int_equal(fence_args_check(&args, &error), 0);
+	return redfish_settings(&args, &settings, &error) < 0 ? error.text : "";
+}
+
+/* Single quotes stand for double quotes. The result is valid until the next call. */
+static const json_t *parse(const char *text)
+{
+	static json_t *json;
+	char body[1024];
+
+	strcpy(body, text);
+	for (char *at = body; (at = strchr(at, '\''));)
+		*at = '"';
+	json_decref(json);
+	json = redfish_parse(body, strlen(body));
+	return json;
+}
+
+/* The error, or "". */
+static const char *parse_system(const char *text)
+{
+	found = (struct redfish_system){0};
+	return redfish_system_parse(parse(text), HOST, SYSTEM, &found, &error) < 0 ? error.text
+										   : "";
+}
+
+static enum redfish_state state_of(const char *properties)
+{
+	char text[512];
+
+	snprintf(text, sizeof text, "{" TYPE ",%s}", properties);
+	parse_system(text);
+	return found.state;
+}
+
+TEST(hosts)
+{
+	static const char *const good[][2] = {
+		{LOGIN "ip=bmc-1.example", "bmc-1.example:443"},
+		{LOGIN "ipaddr=10.0.0.1\nipport=8443", "10.0.0.1:8443"},
+		{LOGIN "ip=fd00::1", "[fd00::1]:443"},
+		{LOGIN "ip=[fd00::1]", "[fd00::1]:443"},
+		{LOGIN "ip=fe80::1%eth0", "[fe80::1%25eth0]:443"},
+	};
+	static const char *const bad[] = {LOGIN "ip=a@b",	LOGIN "ip=a/b",	 LOGIN "ip=a:443",
+					  LOGIN "ip=[::1]:443", LOGIN "ip=::1%", LOGIN "ip=[::1"};
+
+	for (size_t i = 0; i < FENCE_LENGTH(good); i++) {
+		assert_string_equal(configure(good[i][0]), "");
+		assert_string_equal(settings.host, good[i][1]);
+	}
+	for (size_t i = 0; i < FENCE_LENGTH(bad); i++)
+		assert_contains(configure(bad[i]), "is not an address");
+	assert_contains(configure(LOGIN), "ip is missing");
+}
+
+TEST(settings)
+{
+	assert_string_equal(configure(LOGIN "ip=b\nssl_pin=" PIN ";" PIN), "");
+	assert_int_equal(settings.reply_us, 10 * USEC_PER_SEC); /* not the common default */
+	assert_contains(configure(LOGIN "ip=b\nssl_pin=/etc/key.pem"), "not of the form");
+	assert_contains(configure(LOGIN "ip=b\nssl_pin=" PIN ";"), "not of the form");
+	assert_contains(configure(LOGIN "ip=b\nssl_insecure=1\nssl_pin=" PIN), "contradicts");
+	assert_contains(configure(LOGIN "ip=b\nsystems_uri=1"), "systems_uri=1 is not a path");
+	assert_contains(configure(LOGIN "ip=b\nsystems_uri=/"), "is not a path");
+	assert_contains(configure(LOGIN "ip=b\nsystems_uri=" SYSTEM "/../2"), "is not a path");
+	assert_contains(configure("action=status\nip=b\nusername=u"), "password is missing");
+	assert_string_equal(configure("action=certificate\nip=b"), "");
+}
+
+TEST(links)
+{
+	static const char *const own[] = {"/a", "https://bmc/a", "HTTPS://BMC:443/a", "//bmc/a"};
+	static const char *const foreign[] = {"http://bmc/a",	   "https://bmc:44/a",
+					      "https://bm/a",	   "https://bmc:443@other/a",
+					      "https://bmc.net/a", "//other/a"};
+	static const char *const bad[] = {NULL,	  "",	     "a",	  "@other/a",
+					  "/a b", "/a\r\nb", "/a/%2E%2E", "https://bmc"};
+	char path[REDFISH_PATH_SIZE];
+
+	for (size_t i = 0; i < FENCE_LENGTH(own); i++) {
+		assert_int_equal(redfish_link(HOST, own[i], path), 0);
+		assert_string_equal(path, "/a");
+	}
+	for (size_t i = 0; i < FENCE_LENGTH(foreign); i++)
+		assert_int_equal(redfish_link(HOST, foreign[i], path), -EXDEV);
+	for (size_t i = 0; i < FENCE_LENGTH(bad); i++)
+		assert_int_equal(redfish_link(HOST, bad[i], path), -EINVAL);
+	assert_int_equal(redfish_link("bmc:8443", "https://bmc/a", path), -EXDEV);
+
+	assert_false(redfish_is_other_system(SYSTEM "/", "/redfish/v1/systems/1/Actions/Reset"));
+	assert_false(redfish_is_other_system(SYSTEM, "/redfish/v1/Actions/Reset"));
+	assert_true(redfish_is_other_system(SYSTEM, SYSTEM "0/Actions/Reset"));
+	assert_true(redfish_is_other_system(SYSTEM "0", SYSTEM));
+}
+
+TEST(power_state)
+{
+	static const char *const unknown[] = {
+		"'PowerState':null",
+		"'PowerState':0",
+		"'PowerState':''",
+		"'PowerState':'Offline'",
+		"'PowerState':'Off\\u0000line'",
+		"'PowerState':['Off']",
+		"'Oem':{'PowerState':'Off'}",
+		"'PowerState':'On','PowerState':'Off'",
+		"'PowerState':'Off','Status':{'State':'UnavailableOffline'}",
+		"'PowerState':'Off','Status':{'State':'Absent'}",
+	};
+
+	for (size_t i = 0; i < FENCE_LENGTH(unknown); i++)
+		assert_int_equal(state_of(unknown[i]), REDFISH_STATE_UNKNOWN);
+	assert_int_equal(state_of("'PowerState':'PoweringOff'"), REDFISH_STATE_POWERING_OFF);
+	assert_int_equal(state_of("'PowerState':'Off','Status':{'State':'Disabled'}"),
+			 REDFISH_STATE_OFF);
+	/* Defects elsewhere in the resource do not prevent fencing. */
+	assert_int_equal(state_of("'PowerState':'Off','Model':'\xff','Model':'a\\u0000'"),
+			 REDFISH_STATE_OFF);
+}
+
+TEST(wrong_resource)
+{
+	assert_contains(parse_system("{'PowerState':'Off'}"), "not a computer system");
+	assert_contains(parse_system("{'@odata.type':'#Manager.v1_0_0.Manager'}"), "#Manager");
+	assert_contains(parse_system("{" TYPE ",'@odata.id':'" SYSTEM "0'}"), "Systems/10");
+	assert_true(error.final);
+	assert_string_equal(parse_system("{" TYPE ",'@odata.id':'/redfish/v1/systems/1/'}"), "");
+}
+
+TEST(reset_action)
+{
+	state_of("'Actions':{'#ComputerSystem.Reset':{'target':'" SYSTEM "/R'}}");
+	assert_string_equal(found.reset, SYSTEM "/R");
+	assert_true(found.resets & 1U << REDFISH_RESET_FORCE_OFF);
+	state_of("'Actions':{'#ComputerSystem.Reset':{'target':'" SYSTEM "2/R',"
+		 "'ResetType@Redfish.AllowableValues':[7,'Nmi','PushPowerButton']}}");
+	assert_string_equal(found.reset, "");
+	assert_int_equal(found.resets, 1U << REDFISH_RESET_NMI);
+}
+
+TEST(identity)
+{
+	state_of("'UUID':null,'SerialNumber':'S1\\u0000\\u0000','SKU':'K','HostName':'a\\nuuid=1'");
+	assert_string_equal(found.uuid, "");
+	assert_string_equal(found.serial, "S1");
+	assert_string_equal(found.name, "a?uuid=1");
+	state_of("'Manufacturer':'Dell Inc.','SerialNumber':'CN7475','SKU':'7XK2B13'");
+	assert_string_equal(found.serial, "7XK2B13");
+}
+
+TEST(only_member)
+{
+	static const char *const refused[] = {
+		"{}",
+		"{'Members':[]}",
+		"{'Members':[{'@odata.id':'/a'},{'@odata.id':'/b'}]}",
+		"{'Members':[{'@odata.id':'/a'}],'Members@odata.count':2}",
+		"{'Members':[{'@odata.id':'/a'}],'Members@odata.nextLink':'/more'}",
+		"{'Members':[{'@odata.id':'https://other/a'}]}",
+	};
+	char path[REDFISH_PATH_SIZE] = "";
+
+	for (size_t i = 0; i < FENCE_LENGTH(refused); i++) {
+		assert_true(redfish_only_member(parse(refused[i]), HOST, path, &error) < 0);
+		assert_string_equal(path, "");
+	}
+	assert_int_equal(
+		redfish_only_member(parse("{'Members':[{'@odata.id':'/a'}]}"), HOST, path, &error),
+		0);
+	assert_string_equal(path, "/a");
+}
+
+TEST(errors_and_tasks)
+{
+	const json_t *json = parse("{'error':{'message':'general','@Message.ExtendedInfo':"
+				   "[{'MessageId':'IDRAC.2.4.RAC0218'}]}}");
+	char text[REDFISH_TEXT_SIZE];
+
+	redfish_message(json, text);
+	assert_string_equal(text, "IDRAC.2.4.RAC0218");
+	assert_true(redfish_is_session_limit(json));
+	json = parse("{'TaskState':'Exception','Messages':[{'Message':'a'},{'Message':'b'}]}");
+	redfish_message(json, text);
+	assert_string_equal(text, "b");
+	assert_false(redfish_is_session_limit(json));
+	assert_true(redfish_task_failed(200, json));
+	assert_false(redfish_task_failed(202, parse("{'TaskState':'Running'}")));
+	assert_false(redfish_task_failed(404, NULL));
+}
