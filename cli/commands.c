@@ -289,12 +289,15 @@ static const struct cli_option site_remove_options[] = {
 	{0},
 };
 
-#define BMC_OPTIONS                                                                             \
-	{"bmc", 0, "ADDRESS", "switch nodes off by their BMC; that of this machine"},           \
-		{"bmc-user", 0, "NAME", "user of the BMC"},                                     \
-		{"bmc-password", 0, "FILE", "file with its password, that only root can read"}, \
-	{                                                                                       \
-		"yes", 'y', NULL, "ask nothing, and take what it proposes"                      \
+#define BMC_OPTIONS                                                                                \
+	{"bmc", 0, "ADDRESS", "switch nodes off by their BMC; that of this machine"},              \
+		{"bmc-user", 0, "NAME", "user of the BMC"},                                        \
+		{"bmc-password", 0, "FILE", "file with its password, that only root can read"},    \
+		{"bmc-protocol", 0, "NAME", "redfish or ipmi; by default it is detected"},         \
+		{"bmc-pin", 0, "PIN", "public key that a Redfish BMC must have"},                  \
+		{"bmc-system", 0, "PATH", "Redfish system of this machine, if there are several"}, \
+	{                                                                                          \
+		"yes", 'y', NULL, "ask nothing, and take what it proposes"                         \
 	}
 
 static const struct cli_option setup_options[] = {

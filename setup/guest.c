@@ -71,7 +71,7 @@ static json_t *probe(struct guest *, const json_t *parameters)
 	return json_pack("{s:o}", "heard", heard);
 }
 
-static json_t *test_bmc(struct guest *guest, const json_t *parameters)
+static json_t *examine_bmc(struct guest *guest, const json_t *parameters, bmc_step_fn *step)
 {
 	struct bmc bmc;
 
@@ -79,7 +79,17 @@ static json_t *test_bmc(struct guest *guest, const json_t *parameters)
 		(void)snprintf(guest->why, sizeof guest->why, "the BMC is not understood");
 		return NULL;
 	}
-	return bmc_test(&bmc, guest->why) < 0 ? NULL : json_pack("{s:o}", "bmc", bmc_print(&bmc));
+	return step(&bmc, guest->why) < 0 ? NULL : json_pack("{s:o}", "bmc", bmc_print(&bmc));
+}
+
+static json_t *detect_bmc(struct guest *guest, const json_t *parameters)
+{
+	return examine_bmc(guest, parameters, bmc_detect);
+}
+
+static json_t *test_bmc(struct guest *guest, const json_t *parameters)
+{
+	return examine_bmc(guest, parameters, bmc_test);
 }
 
 static json_t *write_files(struct guest *guest, const json_t *parameters)
@@ -124,9 +134,10 @@ static const struct {
 	const char *name;
 	guest_method *method;
 } methods[] = {
-	{SETUP_INTERFACE "Describe", describe}, {SETUP_INTERFACE "Probe", probe},
-	{SETUP_INTERFACE "TestBmc", test_bmc},	{SETUP_INTERFACE "Write", write_files},
-	{SETUP_INTERFACE "Start", start},	{SETUP_INTERFACE "Refuse", refuse},
+	{SETUP_INTERFACE "Describe", describe},	   {SETUP_INTERFACE "Probe", probe},
+	{SETUP_INTERFACE "TestBmc", test_bmc},	   {SETUP_INTERFACE "Write", write_files},
+	{SETUP_INTERFACE "Start", start},	   {SETUP_INTERFACE "Refuse", refuse},
+	{SETUP_INTERFACE "DetectBmc", detect_bmc},
 };
 
 /* ---- the conversation ---- */

@@ -293,20 +293,34 @@ static int test_links(struct host *host, uint8_t node)
 }
 
 /* A machine is switched off by another one. */
-static int test_bmc(struct host *host, uint8_t node)
+static int examine_bmc(struct host *host, uint8_t node, bmc_step_fn *step, const char *method)
 {
 	struct bmc *bmc = &host->plan.node[node].bmc;
 	json_t *reply = NULL;
 	int r;
 
 	if (node > 0)
-		return bmc_test(bmc, host->why);
-	r = call(host, 1, SETUP_INTERFACE "TestBmc", json_pack("{s:o}", "bmc", bmc_print(bmc)),
-		 &reply);
+		return step(bmc, host->why);
+	r = call(host, 1, method, json_pack("{s:o}", "bmc", bmc_print(bmc)), &reply);
 	if (r >= 0 && bmc_parse(json_object_get(reply, "bmc"), bmc) < 0)
 		r = say_why(host->why, SETUP_WHY, -EBADMSG, "the answer of %s cannot be read",
 			    host->plan.node[1].name);
 	json_decref(reply);
+	return r;
+}
+
+static int test_bmc(struct host *host, uint8_t node)
+{
+	const struct machine *machine = &host->plan.node[node];
+	int r = examine_bmc(host, node, bmc_detect, SETUP_INTERFACE "DetectBmc");
+
+	if (r >= 0)
+		r = bmc_trust(host->options, &machine->bmc, machine->name, host->why);
+	if (r >= 0)
+		r = examine_bmc(host, node, bmc_test, SETUP_INTERFACE "TestBmc");
+	if (r >= 0)
+		(void)printf("BMC of %s: answers (%s)\n", machine->name,
+			     bmc_is_redfish(&machine->bmc) ? "Redfish" : "IPMI");
 	return r;
 }
 
@@ -320,11 +334,8 @@ static int test_all(struct host *host)
 			       "these machines have no network in common that all of them are in");
 	for (uint8_t n = 1; n < plan->n_nodes && r >= 0; n++)
 		r = test_links(host, n);
-	for (uint8_t n = 0; plan->fence && n < plan->n_nodes && r >= 0; n++) {
+	for (uint8_t n = 0; plan->fence && n < plan->n_nodes && r >= 0; n++)
 		r = test_bmc(host, n);
-		if (r >= 0)
-			(void)printf("BMC of %s: answers\n", plan->node[n].name);
-	}
 	return r;
 }
 

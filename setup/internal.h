@@ -74,7 +74,10 @@ struct own_address {
 struct bmc {
 	char ip[64]; /* "": none */
 	char username[64], password[SETUP_ANSWER_SIZE];
-	char flags[32]; /* workarounds that it needs */
+	char flags[32];	  /* workarounds that it needs */
+	char protocol[8]; /* "redfish", "ipmi", or "" until it is detected */
+	/* Of Redfish; "": none. The fingerprint is set only if bmc_detect() fetched the pin. */
+	char system[256], pin[64], fingerprint[100];
 };
 
 struct machine {
@@ -100,8 +103,19 @@ _must_check_ int machine_parse(const json_t *json, struct machine *ret);
 
 /* By options or a person. -errno: and why. */
 _must_check_ int bmc_ask(const struct options *options, struct bmc *ret, char why[SETUP_WHY]);
+/*
+ * Sets the protocol, unless it was given: Redfish if the BMC offers it, otherwise IPMI. Fetches the
+ * pin of a Redfish BMC, unless it was given. Sends no credentials. -EIO, with `why`.
+ */
+_must_check_ int bmc_detect(struct bmc *bmc, char why[SETUP_WHY]);
+/* Shows a certificate that bmc_detect() has fetched, and asks whether to trust it. -ECANCELED. */
+_must_check_ int bmc_trust(const struct options *options, const struct bmc *bmc, const char *node,
+			   char why[SETUP_WHY]);
 /* Whether this BMC can be used from this machine; finds the workarounds that it needs. */
 _must_check_ int bmc_test(struct bmc *bmc, char why[SETUP_WHY]);
+typedef int bmc_step_fn(struct bmc *bmc, char why[SETUP_WHY]); /* bmc_detect() or bmc_test() */
+bool bmc_is_redfish(const struct bmc *bmc);
+const char *bmc_agent(const struct bmc *bmc);
 json_t *bmc_print(const struct bmc *bmc);
 _must_check_ int bmc_parse(const json_t *json, struct bmc *ret);
 

@@ -99,11 +99,15 @@ static void print_devices(const struct plan *plan, FILE *out)
 		const struct bmc *bmc = &plan->node[n].bmc;
 
 		(void)fprintf(out,
-			      "\t\t{ name = \"bmc%u\"; agent = \"fence_holdfast_ipmi\";\n"
+			      "\t\t{ name = \"bmc%u\"; agent = \"%s\";\n"
 			      "\t\t  parameters = { ip = \"%s\"; username = \"%s\";",
-			      n + 1U, bmc->ip, bmc->username);
+			      n + 1U, bmc_agent(bmc), bmc->ip, bmc->username);
 		if (*bmc->flags)
 			(void)fprintf(out, " workaround_flags = \"%s\";", bmc->flags);
+		if (*bmc->system)
+			(void)fprintf(out, "\n\t\t    systems_uri = \"%s\";", bmc->system);
+		if (*bmc->pin)
+			(void)fprintf(out, "\n\t\t    ssl_pin = \"%s\";", bmc->pin);
 		(void)fprintf(out,
 			      " };\n\t\t  secrets = { password = \"" SETUP_FOLDER
 			      "/bmc%u.secret\"; }; }%s\n",

@@ -18,7 +18,7 @@ _holdfast() {
 			skip=
 		else
 			case $word in
-			--socket|--address|--standby|--data-directory|--keep-for|--host|-h|--output|-o|--timeout|--since|--lines|-n|--severity|--event|--server|--by|--monitor|--config|--log|--down|--cut|--leave|--fail|--program-time|--for|--state|--save|--name|--cluster|--nodes|--keep|--ip|--arbiter|--bmc|--bmc-user|--bmc-password)
+			--socket|--address|--standby|--data-directory|--keep-for|--host|-h|--output|-o|--timeout|--since|--lines|-n|--severity|--event|--server|--by|--monitor|--config|--log|--down|--cut|--leave|--fail|--program-time|--for|--state|--save|--name|--cluster|--nodes|--keep|--ip|--arbiter|--bmc|--bmc-user|--bmc-protocol|--bmc-pin|--bmc-system|--bmc-password)
 				[[ $word = -n && ${words[0]-} = status ]] || skip=1 ;;
 			-*) view=$word ;;
 			*) words+=("$word") ;;
@@ -27,6 +27,7 @@ _holdfast() {
 	done
 
 	case $prev in
+	--bmc-protocol) mapfile -t COMPREPLY < <(compgen -W "redfish ipmi" -- "$cur"); return ;;
 	--socket|--output|-o|--bmc-password|--code) mapfile -t COMPREPLY < <(compgen -f -- "$cur"); return ;;
 	--severity) mapfile -t COMPREPLY < <(compgen -W "info notice warning error" -- "$cur"); return ;;
 	--server|--standby|--host|-h|--keep) mapfile -t COMPREPLY < <(compgen -W "$(_holdfast_names server)" -- "$cur"); return ;;
@@ -36,8 +37,8 @@ _holdfast() {
 
 	case "${words[0]-} ${words[1]-}" in
 	"status "*) options="--summary --groups --heartbeats --monitors --info --cl --sv --hb --grp --rsc --mon --xcl --vol --detail --local --long --watch -s -g -n -m -i" ;;
-	"setup "*) options="--cluster --ip --arbiter --nodes --bmc --bmc-user --bmc-password --yes -y" ;;
-	"join "*) options="--code --bmc --bmc-user --bmc-password --yes -y" ;;
+	"setup "*) options="--cluster --ip --arbiter --nodes --bmc --bmc-user --bmc-password --bmc-protocol --bmc-pin --bmc-system --yes -y" ;;
+	"join "*) options="--code --bmc --bmc-user --bmc-password --bmc-protocol --bmc-pin --bmc-system --yes -y" ;;
 	"node remove") options="--yes -y" ;;
 	"node add"|"node replace"|"group list"|"server list"|"resource list"|"monitor list"|"volume list"|"volume snapshots"|"toratio show") ;;
 	"volume create") options="--wait --timeout --nodes --thin --volume-group" ;;

@@ -98,6 +98,9 @@ for word in setup join
     complete -c holdfast -n "__holdfast_in $word" -l bmc -x -d 'BMC of this machine'
     complete -c holdfast -n "__holdfast_in $word" -l bmc-user -x -d 'its user'
     complete -c holdfast -n "__holdfast_in $word" -l bmc-password -r -F -d 'file with its password'
+    complete -c holdfast -n "__holdfast_in $word" -l bmc-protocol -x -a 'redfish ipmi' -d 'its protocol'
+    complete -c holdfast -n "__holdfast_in $word" -l bmc-pin -x -d 'public key that it must have'
+    complete -c holdfast -n "__holdfast_in $word" -l bmc-system -x -d 'Redfish system of this machine'
     complete -c holdfast -n "__holdfast_in $word" -s y -l yes -d 'ask nothing'
 end
 complete -c holdfast -n '__holdfast_at group' -a 'start stop move list'

@@ -116,11 +116,18 @@ TEST(config)
 	plan.fence = true;
 	for (uint8_t n = 0; n < 2; n++)
 		plan.node[n].bmc = (struct bmc){.ip = "10.9.0.1", .username = "ha"};
-	plan.node[1].bmc.ip[7] = '2';
+	plan.node[1].bmc = (struct bmc){.ip = "10.9.0.2",
+					.username = "ha",
+					.protocol = "redfish",
+					.system = "/s/2",
+					.pin = "sha256//a"};
 	text = plan_print(&plan);
 	assert_int_equal(config_load_text("plan", text, &config, report), 0);
 	assert_int_equal(config->takeover, TAKEOVER_FENCE);
 	assert_int_equal(config->nodes[1].n_fence_levels, 1);
+	assert_string_equal(config->fencing.devices[0].agent, "fence_holdfast_ipmi");
+	assert_string_equal(config->fencing.devices[1].agent, "fence_holdfast_redfish");
+	assert_non_null(strstr(text, "systems_uri = \"/s/2\";"));
 	config = config_free(config);
 	free(text);
 }
@@ -131,7 +138,13 @@ TEST(machine)
 	json_t *json;
 
 	set_machine(&m, "n1", "a=10.0.0.1/24 b=fd00::1/64");
-	m.bmc = (struct bmc){.ip = "bmc1", .username = "ha", .password = "a \" b"};
+	m.bmc = (struct bmc){.ip = "bmc1",
+			     .username = "ha",
+			     .password = "a \" b",
+			     .protocol = "redfish",
+			     .system = "/s",
+			     .pin = "p",
+			     .fingerprint = "f"};
 	json = machine_print(&m);
 	assert_int_equal(machine_parse(json, &again), 0);
 	assert_memory_equal(&m, &again, sizeof m);

@@ -1,0 +1,105 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Fencing through Redfish with real daemons, and its detection by `holdfast setup`."""
+import os
+import shutil
+import sys
+
+import pytest
+
+from lib import check, report
+from power import Powered, peers, redfish_emulator
+from test_fencing import come_back, ready, taken_over, watched
+from test_joining import Machines
+
+
+def redfish_cluster():
+    c = Powered()
+    for node in c.names:
+        c.devices[f'bmc-{node}'] = c.redfish(node)
+    return c
+
+
+@pytest.mark.netns
+def test_failover(use_cluster):
+    """The owner halts with its power on. It is powered off once, replaced, and powered on again."""
+    c = use_cluster(redfish_cluster().up())
+    owner = ready(c)
+    since = watched(c).now()
+    c.crash(owner)
+    heir, outage = taken_over(c, owner, since)
+    come_back(c, owner, heir, since)
+    check(c.bmc[owner].orders() == ['power 0', 'power 1'], f'{c.bmc[owner].orders()}')
+    check(not c.bmc[heir].orders(), f'the BMC of {heir} has received a command')
+    report(f'outage {outage:.0f} ms')
+
+
+class MachinesWithBmcs(Machines):
+    """The BMC of n1 (10.0.0.201) serves Redfish, and that of n2 (10.0.0.202) only IPMI."""
+
+    def start_bmcs(self):
+        self.secret = f'{self.dir}/bmc.secret'
+        peers.write(self.secret, 'secret\n')
+        os.chmod(self.secret, 0o600)
+        redfish, ipmi = self.bmcs = [f'{self.dir}/{node}.bmc' for node in self.names]
+        for number, directory in enumerate(self.bmcs, 1):
+            os.mkdir(directory)
+            peers.write(f'{directory}/power', '1\n')
+            peers.write(f'{directory}/behaviour', 'honest\n')
+            self.run_in('c', 'ip', 'addr', 'add', f'10.0.0.20{number}/24', 'dev', 'eth0')
+            # Without systemd, setup ends when the files are written.
+            shutil.rmtree(f'{self.dir}/n{number}.root/run/systemd')
+        peers.write(f'{ipmi}/lan.conf', peers.LAN.format(
+            address='10.0.0.202', port=623, more='', guid=peers.GUID, here=peers.HERE, dir=ipmi))
+        peers.write(f'{ipmi}/bmc.emu', peers.EMU)
+        self.spawn('c', ['ipmi_sim', '-n', '-c', f'{ipmi}/lan.conf', '-f', f'{ipmi}/bmc.emu',
+                         '-s', ipmi], 'ipmi.log')
+        self.certificate = redfish_emulator.Certificate(redfish)
+        self.spawn('c', [sys.executable, redfish_emulator.__file__, '10.0.0.201', redfish,
+                         peers.GUID, 'n1'], 'redfish.log')
+        self.wait('the BMCs', lambda: os.path.exists(f'{redfish}/listening') and
+                  self.run_in('c', 'ss', '-Hlun', 'sport = 623').stdout)
+
+    def set_up(self, *options, answer=None):
+        """Runs setup and join. Returns the exit status and output of setup."""
+        def bmc(address):
+            return '--bmc', address, '--bmc-user', 'admin', '--bmc-password', self.secret
+
+        keyboard, terminal = os.openpty()
+        os.write(keyboard, f'{answer}\n'.encode())
+        setup = self.begin('n1', 'setup', '--cluster', 'c', '--ip', 'none', *bmc('10.0.0.201'),
+                           *options, *([] if answer else ['--yes']), stdin=os.ttyname(terminal))
+        address, code = self.command()
+        peers.write(f'{self.dir}/code', code)
+        join = self.begin('n2', 'join', address, '--yes', *bmc('10.0.0.202'),
+                          stdin=f'{self.dir}/code')
+        self.wait('setup to end', lambda: None not in (setup.poll(), join.poll()), 150)
+        os.close(keyboard)
+        os.close(terminal)
+        return setup.returncode, self.said('n1', 'setup')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_setup_detects_redfish_and_ipmi(use_cluster):
+    c = use_cluster(MachinesWithBmcs())
+    c.make_net()
+    c.start_bmcs()
+
+    code, output = c.set_up(answer='n')
+    check(code == 1 and c.certificate.fingerprint in output and 'not accepted' in output, output)
+    code, output = c.set_up('--bmc-pin', 'sha256//' + 'A' * 43 + '=')
+    check(code == 1 and 'does not match ssl_pin' in output, output)
+    check(not os.path.exists(f'{c.bmcs[0]}/readings'), 'setup logged in to an untrusted BMC')
+    peers.write(f'{c.bmcs[1]}/power', '0\n')
+    code, output = c.set_up()
+    check(code == 1 and '10.0.0.202 reports power off' in output and c.untouched(), output)
+
+    peers.write(f'{c.bmcs[1]}/power', '1\n')
+    code, output = c.set_up(answer='y')
+    check(code == 0 and 'n1: answers (Redfish)' in output and 'n2: answers (IPMI)' in output,
+          output)
+    with open(f'{c.dir}/n2.root/etc/holdfast/holdfast.conf', encoding='utf-8') as f:
+        first, _, second = f.read().partition('name = "bmc2"')
+    check('"fence_holdfast_redfish"' in first and f'ssl_pin = "{c.certificate.pin}"' in first,
+          first)
+    check('"fence_holdfast_ipmi"' in second and 'ssl_pin' not in second, second)
