@@ -138,6 +138,9 @@ FENCING = [
      + levels(('target="a"', 'p,x'), ('target="b"', 'p,x,y')), {'a': ['x:1'], 'b': ['x:2', 'y:2']}),
     ('a level for strange nodes', PDUS + levels(('target-pattern="(a*)*"', 'x,y')), {}),
     ('a BMC that names two nodes', bmc('x', pcmk_host_list='a b') + bmc('y', pcmk_host_list='b'), {}),
+    ('a Redfish BMC that names two nodes',
+     bmc('x', pcmk_host_list='a b').replace('ipmilan', 'redfish'), {}),
+    ('a native BMC agent that names no node', bmc('x').replace('ipmilan', 'holdfast_redfish'), {}),
     ('a BMC kept off its node', bmc('x') + bmc('y', pcmk_host_list='b') + '</resources><constraints>' + prefers('x', 'a', '-INFINITY')
      + '</constraints><resources>', {'a': ['x'], 'b': ['y']}),
 ]

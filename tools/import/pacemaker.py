@@ -17,7 +17,7 @@ HEAD = ['Made by `holdfast import` from a configuration of Pacemaker. Check the'
 NO_POWER = {'fence_compute', 'fence_evacuate', 'fence_kdump', 'fence_heuristics_ping', 'fence_ifmib', 'fence_brocade', 'fence_cisco_mds',
             'fence_sanbox2', 'fence_aws_vpc_net', 'fence_dummy', 'fence_ack_manual'}
 # What is built into a node, and so proves nothing of any other.
-ONE_NODE = re.compile(r'fence_(ipmilan(plus)?|i?drac|imm|ilo(\d\w*|_mp|_ssh)?|redfish|rsa|rsb|amt(_ws)?)')
+ONE_NODE = re.compile(r'fence_(ipmilan(plus)?|i?drac|imm|ilo(\d\w*|_mp|_ssh)?|redfish|holdfast_(ipmi|redfish)|rsa|rsb|amt(_ws)?)')
 
 # Properties that need no word, or have one of their own.
 PROPERTIES = {
