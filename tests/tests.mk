@@ -81,6 +81,9 @@ check-fence: $(FENCE_TESTS) ## fence agents against real peers
 bench-fence: $(FENCE_TESTS) ## time to confirmed off beside fence_ipmilan and ipmitool
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/fence
+bench-redfish: $(B)/bin/fence_holdfast_redfish ## time to confirmed off beside fence_redfish: make bench-redfish [REPS=5] [PUBLISH=1]
+	$(needs) check
+	$(Q)BUILD=$(B) tests/bench/redfish $(REPS)
 bench-fence-race: $(PROGRAMS) $(B)/test/fence_pdu ## two nodes, their interconnect cut: make bench-fence-race [REPS=100]
 	$(needs) check
 	$(call pytest_with,REPS=$(or $(REPS),100),tests/e2e/test_fencing.py::test_fence_race)
@@ -236,5 +239,5 @@ check-slow: ## the tests that check-all adds to check; run it after check
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
 .PHONY: state-schema
-.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch
+.PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-redfish bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch
 .SECONDARY:

@@ -4,7 +4,7 @@ from xml.sax.saxutils import escape
 
 WIDTH, LEFT, RIGHT = 760, 130, 620  # of all; of the bars: the widest ends where its figures begin
 BAR, ROW, HEAD, GAP = 12, 20, 24, 12  # heights
-RIVALS = ('keepalived', 'Node.js')
+RIVALS = ('keepalived', 'Node.js', 'fence_redfish')
 STYLE = """
 text { font: 13px system-ui, sans-serif; fill: var(--text); stroke: var(--paper); stroke-width: 4; paint-order: stroke }
 .title { font-weight: 600; font-size: 15px }
