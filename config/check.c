@@ -2,6 +2,7 @@
 /* What no value alone shows: whether names and addresses are distinct, whether a majority is
  * possible, and whether every takeover has something that enforces its proof (protocol.md Q1). */
 #include "config/internal.h"
+#include "include/deciders.h"
 
 #include "include/resource.h"
 #include "util/address.h"
@@ -332,12 +333,24 @@ static const char *find_fault(const struct config *config, const char *address, 
 	return NULL;
 }
 
+/* Rule A20: the ping rate has a fixed limit, so a short timeout leaves room for few pings. */
+static void check_ping_rate(const struct config *config, struct config_report *report)
+{
+	if (!config_has_arbiter(config) || config->timing.timeout_us >= 3 * ARBITER_PING_GAP_US)
+		return;
+	config_report_warning(report, config_key_line(config, "arbiter"),
+			      "cluster: the arbiter is pinged at most every 40 ms. With a detection "
+			      "time below 120 ms, one lost ping can stop the groups of a node that "
+			      "runs alone. Set detection_time = \"240ms\" or longer");
+}
+
 /* Which addresses can be an arbiter, and for whom; needs groups. */
 static void config_check_arbiter(const struct config *config, struct config_report *report)
 {
 	if (!config->arbiters)
 		return;
 	check_use(config, report);
+	check_ping_rate(config, report);
 	for (char *const *a = config->arbiters; *a; a++) {
 		const char *name, *fault = find_fault(config, *a, &name);
 

@@ -73,13 +73,8 @@ void config_check_quorum_device(const struct config *config, struct config_repor
 
 /* ---- whether the arbiters answer; waits for them ---- */
 
-/* As often as two nodes ask (agent/peers/arbiter.c). */
-static unsigned int every_ms(const struct config *config)
-{
-	uint64_t ms = config->timing.timeout_us / USEC_PER_MSEC / 10;
-
-	return ms < 1 ? 1 : ms > 50 ? 50 : (unsigned int)ms;
-}
+/* Together with a running holdfastd, the node sends fewer than 42 pings a second (rule A20). */
+#define CHECK_PING_GAP_MS 60
 
 static bool is_own(const struct sockaddr_storage *to)
 {
@@ -105,7 +100,7 @@ void config_try_arbiters(const struct config *config, bool must_answer,
 
 		if (address_parse(*a, &to) < 0)
 			continue; /* it was checked */
-		percent = is_own(&to) ? 0 : echo_percent(&to, every_ms(config));
+		percent = is_own(&to) ? 0 : echo_percent(&to, CHECK_PING_GAP_MS);
 		any |= percent > 0;
 		if (is_own(&to))
 			config_report_warning(

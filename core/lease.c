@@ -258,6 +258,9 @@ static void extend_by_half(struct core *c, const ha_time until_by[NODES_MAX])
 	/* in large steps, since the kernel is told of each */
 	if (ha_time_since(until, c->now) / 2 > ha_time_since(c->lease_until, c->now))
 		c->lease_until = until;
+	/* Rule A20: a lease that is about to end uses all that the arbiter's last reply allows. */
+	if (c->cfg.arbiter && ha_time_since(c->lease_until, c->now) < 2 * c->cfg.interval_us)
+		c->lease_until = ha_time_max(c->lease_until, until);
 }
 
 /* Notes, and logs, whether the lease goes on by half of the votes only. */

@@ -9,6 +9,12 @@
 
 #include "include/config.h"
 
+/*
+ * Rule A20: the shortest time between two pings from holdfastd to one arbiter, in any state and
+ * with any setting. That is 25 pings a second.
+ */
+#define ARBITER_PING_GAP_US (40 * USEC_PER_MSEC)
+
 enum config_decider { DECIDER_ARBITER = 1, DECIDER_ETCD = 2, DECIDER_DISK = 4 };
 /* As bits of enum config_decider: those that are new or changed in `to`. */
 unsigned int config_new_deciders(const struct config *from, const struct config *to);

@@ -258,6 +258,14 @@ bool net_find_silent_gateway(const struct net *net, ha_time now, struct net_gate
 bool net_take_recovered_gateway(struct net *net, struct net_gateway *ret);
 
 /*
+ * Sends one ARP request or neighbour solicitation for the next hop towards `destination`, of which
+ * only family and address are read. The reply updates the kernel's neighbour entry, unless that is
+ * static. Does not wait. -EOPNOTSUPP: the interface has no neighbours; -errno: there is no route or
+ * link, or the packet could not be sent.
+ */
+_must_check_ int net_resolve_next_hop(struct net *net, const struct net_fip_config *destination);
+
+/*
  * All that is held may still be held: those with a lifetime get it anew, once a third of it has
  * passed. An agent that is frozen or killed does not come here, so its addresses go by
  * themselves, if only after seconds: a backstop, not a lease.

@@ -386,6 +386,27 @@ int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *i
 	return netlink_request(n, msg, NULL, NULL);
 }
 
+static int take_route(const struct nlmsghdr *message, void *arg)
+{
+	return message->nlmsg_type == RTM_NEWROUTE ? netlink_parse_next_hop(message, arg) : 0;
+}
+
+int netlink_next_hop_get(struct netlink *n, const struct net_ip *destination,
+			 struct net_next_hop *ret)
+{
+	struct rtmsg body = {.rtm_family = destination->family,
+			     .rtm_dst_len = net_ip_bits(destination->family)};
+	_cleanup_msg_ struct nl_msg *msg = new_message(RTM_GETROUTE, NLM_F_ACK, &body, sizeof body);
+	int r;
+
+	if (!msg ||
+	    put_bytes(msg, RTA_DST, destination->bytes, net_ip_size(destination->family)) < 0)
+		return -ENOMEM;
+	*ret = (struct net_next_hop){0};
+	r = netlink_request(n, msg, take_route, ret);
+	return r >= 0 && !ret->link ? -ENETUNREACH : r;
+}
+
 static int take_link(const struct nlmsghdr *message, void *arg)
 {
 	return message->nlmsg_type == RTM_NEWLINK ? netlink_parse_link(message, arg) : 0;

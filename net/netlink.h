@@ -103,6 +103,18 @@ _must_check_ int netlink_route_copy(struct netlink *n, const struct nlmsghdr *me
  * router may have a million, and they change all the time. */
 _must_check_ int netlink_filter_routes(int fd);
 
+/* Where the kernel sends packets for one destination. */
+struct net_next_hop {
+	int link;
+	struct net_ip address; /* the gateway, or the destination itself */
+	struct net_ip source;  /* the address of this node that the packets carry */
+};
+/* A lookup in the routing table, which does not take the kernel's RTNL lock. -ENETUNREACH. */
+_must_check_ int netlink_next_hop_get(struct netlink *n, const struct net_ip *destination,
+				      struct net_next_hop *ret);
+/* Parses the reply. -EBADMSG; -ENOMSG: not a unicast route with a next hop of its own family. */
+_must_check_ int netlink_parse_next_hop(const struct nlmsghdr *message, struct net_next_hop *ret);
+
 /* Pure. -EBADMSG: broken; -ENOMSG: not about what we look after. */
 _must_check_ int netlink_parse_route(const struct nlmsghdr *message, struct net_route *ret);
 _must_check_ int netlink_parse_kernel_route(const struct nlmsghdr *message,

@@ -199,6 +199,25 @@ int netlink_parse_neighbour(const struct nlmsghdr *message, struct sockaddr_stor
 	return 0;
 }
 
+int netlink_parse_next_hop(const struct nlmsghdr *message, struct net_next_hop *ret)
+{
+	struct nlattr *tb[RTA_VIA + 1];
+	struct net_next_hop hop;
+	struct rtmsg body;
+	uint32_t link;
+
+	if (!split(message, &body, sizeof body, tb, RTA_VIA))
+		return -EBADMSG;
+	if ((body.rtm_family != AF_INET && body.rtm_family != AF_INET6) ||
+	    body.rtm_type != RTN_UNICAST || tb[RTA_VIA] || !read_u32(tb[RTA_OIF], &link) ||
+	    (int)link <= 0 || !read_ip(tb[RTA_PREFSRC], body.rtm_family, &hop.source) ||
+	    !read_ip(tb[tb[RTA_GATEWAY] ? RTA_GATEWAY : RTA_DST], body.rtm_family, &hop.address))
+		return -ENOMSG;
+	hop.link = (int)link;
+	*ret = hop;
+	return 0;
+}
+
 int netlink_parse_unanswered(const struct nlmsghdr *message, int *ret_link, struct net_ip *ret_ip)
 {
 	struct nlattr *tb[NDA_DST + 1];

@@ -8,6 +8,7 @@
 #define ARP_PROTOCOL_IPV4     0x0800
 #define ARP_REQUEST	      1
 #define ARP_REPLY	      2
+#define ARP_SENDER_IP_AT      14
 
 #define IPV6_HEADER_SIZE 40
 #define IPV6_NEXT_ICMP	 58
@@ -54,6 +55,13 @@ void packet_build_arp(uint8_t ret[PACKET_ARP_SIZE], enum packet_arp_form form,
 void packet_set_arp_target(uint8_t packet[PACKET_ARP_SIZE], const struct net_ip *target)
 {
 	memcpy(packet + PACKET_ARP_SIZE - 4, target->bytes, 4);
+}
+
+void packet_build_arp_request(uint8_t ret[PACKET_ARP_SIZE], const struct net_ip *target,
+			      const struct net_ip *source, const uint8_t mac[NET_MAC_SIZE])
+{
+	packet_build_arp(ret, PACKET_ARP_PROBE, target, mac);
+	memcpy(ret + ARP_SENDER_IP_AT, source->bytes, 4);
 }
 
 /* Ones' complement sum of the ICMPv6 message and its pseudo header: 0 if the checksum in it is

@@ -34,6 +34,9 @@ void packet_build_arp(uint8_t ret[PACKET_ARP_SIZE], enum packet_arp_form form,
 		      const struct net_ip *ip, const uint8_t mac[NET_MAC_SIZE]);
 /* Replaces the target IPv4 address of a packet that packet_build_arp() has written. */
 void packet_set_arp_target(uint8_t packet[PACKET_ARP_SIZE], const struct net_ip *target);
+/* An ordinary request for the hardware address of `target`. */
+void packet_build_arp_request(uint8_t ret[PACKET_ARP_SIZE], const struct net_ip *target,
+			      const struct net_ip *source, const uint8_t mac[NET_MAC_SIZE]);
 /* Solicitation for `target`; `source` NULL: from ::, as in duplicate address detection. Returns
  * its size, which is smaller than PACKET_ND_SIZE in that case. */
 size_t packet_build_solicitation(uint8_t ret[PACKET_ND_SIZE], const struct net_ip *target,

@@ -20,7 +20,7 @@
 
 #define CALL_US	       (30 * USEC_PER_SEC)
 #define CLOCK_LIMIT_US (5 * (int64_t)USEC_PER_SEC)
-#define QUICK_ASKS_MS  24 /* both nodes together, with PLAN_QUICK */
+#define QUICK_ASKS_MS  24 /* nearly the rate of both nodes together, with PLAN_QUICK */
 #define QUICK_PERCENT  95
 
 struct host {

@@ -67,7 +67,7 @@ static size_t ip_header_size(const uint8_t *data, size_t n)
 int echo_parse(const uint8_t *data, size_t n, bool v6, bool ip_header, struct echo *ret)
 {
 	struct codec r;
-	struct echo echo;
+	struct echo echo = {0};
 	uint8_t type, code;
 	size_t skip = 0;
 
@@ -133,12 +133,12 @@ int echo_open(bool v6, struct echo_socket *ret)
 int echo_ask(const struct echo_socket *s, const struct sockaddr_storage *to,
 	     const struct echo *echo)
 {
+	int flags = MSG_DONTWAIT | (echo->confirm ? MSG_CONFIRM : 0);
 	socklen_t size = address_size(to);
 	uint8_t packet[ECHO_SIZE];
 
 	echo_build(echo, s->v6, packet);
-	if (sendto(s->fd, packet, sizeof packet, MSG_DONTWAIT, (const struct sockaddr *)to, size) <
-	    0)
+	if (sendto(s->fd, packet, sizeof packet, flags, (const struct sockaddr *)to, size) < 0)
 		return -errno;
 	return 0;
 }

@@ -17,6 +17,9 @@ struct echo {
 	uint16_t id; /* a ping socket has its own */
 	uint16_t sequence;
 	uint64_t cookie; /* repeated in the answer: what only who was asked can know */
+	/* For echo_ask(): the previous request was answered, so the kernel need not verify the
+	 * neighbour entry of the next hop (MSG_CONFIRM). */
+	bool confirm;
 };
 /* A request. `v6`: the kernel adds the checksum. */
 void echo_build(const struct echo *echo, bool v6, uint8_t ret[ECHO_SIZE]);

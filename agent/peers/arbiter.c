@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/peers/arbiter.h"
 
+#include "include/deciders.h"
 #include "util/address.h"
 #include "util/clock.h"
 #include "util/echo.h"
@@ -11,33 +12,39 @@
 #include <sys/random.h>
 
 /*
- * Routers answer pings when they have time, and some of them only so many a second. So a question
- * that stays without an answer is repeated soon: of one that answers every third time a whole
- * timeout passes without an answer once in 100 years, instead of several times a minute.
+ * Rule A20. Routers limit the rate of their replies, and some block a host that pings too often. An
+ * unanswered ping is therefore repeated early only if the regular rate is below the limit of
+ * ARBITER_PING_GAP_US, and only while a reply can still save the lease.
  */
-#define PER_TIMEOUT    5   /* questions, and */
-#define AGAIN_PER_TIME 60  /* while there is no answer */
-#define AGAIN_TIMEOUTS 2   /* for so long; then it is away, and not to be flooded */
-#define QUESTIONS      64  /* an answer to an older one is of no use */
-#define SILENT_MISSES  15  /* unanswered in a row, repeated ones not counted: that is told */
-#define SHARE_OF       100 /* questions, of which those with an answer are counted */
-#define PACKETS_MAX    64  /* read in one turn */
+#define PER_TIMEOUT    6  /* regular pings */
+#define AGAIN_PER_TIME 60 /* repeated pings in a timeout, at most */
+#define AGAIN_TIMEOUTS 2  /* without a reply, after which pings are no longer repeated */
+#define QUESTIONS      64 /* a reply to an older ping is of no use */
+#define SILENT_MISSES  15 /* regular pings without a reply, after which an event is logged */
+#define LOSS_WINDOW    50 /* regular pings over which the loss is measured */
+#define PACKETS_MAX    64 /* read in one turn */
+
+/* Rule A21: when the next hop of a silent arbiter is resolved again. */
+#define RESOLVE_AFTER	    2 /* pings without a reply */
+#define RESOLVE_GAP_US	    (200 * USEC_PER_MSEC)
+#define RESOLVE_FAST_US	    (10 * USEC_PER_SEC) /* of silence; then the slow gap applies */
+#define RESOLVE_SLOW_GAP_US USEC_PER_SEC
 
 struct arbiter {
 	struct sockaddr_storage to;
 	struct {
 		uint64_t cookie; /* 0: answered, or none */
 		ha_time at;
-		bool again;
+		uint64_t number; /* among the regular pings, from 1; 0: a repeated ping */
 	} questions[QUESTIONS]; /* a ring, by `asked` */
-	ha_time ask_at, regular_at;
+	ha_time ask_at, regular_at, resolve_at;
+	ha_time sent; /* the newest ping */
 	ha_time reached; /* when the newest question was sent that was answered */
 	uint64_t since_wall_us, rtt_us, asked, answered;
 	unsigned int misses;
-	struct {
-		unsigned int asked, answered;
-	} share; /* repeated questions not counted */
-	unsigned int percent;
+	uint64_t unanswered; /* pings since the last reply, repeated ones included */
+	uint64_t regular;    /* regular pings so far */
+	uint64_t missing;    /* bit i: regular ping number `regular` - i has had no reply */
 	enum arbiter_state state;
 	char address[INET6_ADDRSTRLEN];
 	bool own;
@@ -45,7 +52,7 @@ struct arbiter {
 
 struct arbiters {
 	struct host *host;
-	const struct net *net;
+	struct net *net;
 	struct echo_socket sockets[2]; /* IPv4, IPv6 */
 	sd_event_source *sources[2];
 	uint16_t id;
@@ -70,9 +77,16 @@ static void change(struct arbiters *a, struct arbiter *arbiter, enum arbiter_sta
 			 0, text);
 	}
 	arbiter->state = state;
-	arbiter->share.asked = arbiter->share.answered = 0;
-	arbiter->percent = 100;
+	arbiter->missing = 0; /* an outage that is over does not count as loss */
 	arbiter->since_wall_us = clock_wall_us();
+}
+
+/* The newest ping is left out, because its reply may be on the way. */
+static unsigned int loss_percent(const struct arbiter *arbiter)
+{
+	uint64_t window = arbiter->missing >> 1 & ((UINT64_C(1) << LOSS_WINDOW) - 1);
+
+	return (unsigned int)__builtin_popcountll(window) * 100 / LOSS_WINDOW;
 }
 
 bool arbiters_info(const struct arbiters *arbiters, size_t i, struct arbiter_info *ret)
@@ -85,7 +99,7 @@ bool arbiters_info(const struct arbiters *arbiters, size_t i, struct arbiter_inf
 				     .own = a->own,
 				     .since_wall_us = a->since_wall_us,
 				     .rtt_us = a->rtt_us,
-				     .percent = a->percent,
+				     .percent = 100 - loss_percent(a),
 				     .asked = a->asked,
 				     .answered = a->answered};
 	memcpy(ret->address, a->address, sizeof ret->address);
@@ -94,10 +108,17 @@ bool arbiters_info(const struct arbiters *arbiters, size_t i, struct arbiter_inf
 
 /* ---- answers ---- */
 
+/* Rule A20: every ping is scheduled here, so that none can exceed the rate limit. */
+static void plan(struct arbiter *arbiter, ha_time at)
+{
+	arbiter->ask_at = ha_time_max(at, ha_time_add(arbiter->sent, ARBITER_PING_GAP_US));
+}
+
 /* When the question was sent; ZERO: there is none that this answers. */
 static ha_time take_answer(struct arbiters *a, struct arbiter *arbiter, uint64_t cookie)
 {
 	for (size_t i = 0; i < QUESTIONS; i++) {
+		uint64_t number = arbiter->questions[i].number;
 		ha_time at = arbiter->questions[i].at;
 
 		if (cookie == 0 || arbiter->questions[i].cookie != cookie)
@@ -105,9 +126,11 @@ static ha_time take_answer(struct arbiters *a, struct arbiter *arbiter, uint64_t
 		arbiter->questions[i].cookie = 0;
 		arbiter->misses = 0;
 		arbiter->answered++;
-		arbiter->share.answered += !arbiter->questions[i].again;
+		arbiter->unanswered = 0;
+		if (number && arbiter->regular - number <= LOSS_WINDOW)
+			arbiter->missing &= ~(UINT64_C(1) << (arbiter->regular - number));
 		arbiter->reached = ha_time_max(arbiter->reached, at);
-		arbiter->ask_at = arbiter->regular_at;
+		plan(arbiter, arbiter->regular_at);
 		arbiter->rtt_us = ha_time_since(clock_boot(), at);
 		change(a, arbiter, ARBITER_ANSWERS);
 		return at;
@@ -160,8 +183,7 @@ static int open_socket(struct arbiters *a, bool v6)
 	return r;
 }
 
-/* An arbiter whose address this node has itself would answer whatever is cut off. */
-static bool is_own(const struct arbiters *a, const struct arbiter *arbiter)
+static struct net_fip_config address_of(const struct arbiter *arbiter)
 {
 	struct net_fip_config config = {.family = arbiter->to.ss_family};
 
@@ -169,7 +191,30 @@ static bool is_own(const struct arbiters *a, const struct arbiter *arbiter)
 		config.address.v4 = ((const struct sockaddr_in *)&arbiter->to)->sin_addr;
 	else
 		config.address.v6 = ((const struct sockaddr_in6 *)&arbiter->to)->sin6_addr;
-	return net_is_local(a->net, &config);
+	return config;
+}
+
+/* An arbiter whose address this node has itself would answer whatever is cut off. */
+static bool is_own(const struct arbiters *a, const struct arbiter *arbiter)
+{
+	struct net_fip_config address = address_of(arbiter);
+
+	return net_is_local(a->net, &address);
+}
+
+/*
+ * Rule A21: a router that has failed over may have another hardware address. If its announcement
+ * was lost, the kernel would go on sending to the old one for up to a minute.
+ */
+static void resolve_if_silent(struct arbiters *a, struct arbiter *arbiter, ha_time now)
+{
+	bool recent = ha_time_since(now, arbiter->reached) < RESOLVE_FAST_US;
+	struct net_fip_config address = address_of(arbiter);
+
+	if (arbiter->unanswered < RESOLVE_AFTER || !ha_time_reached(arbiter->resolve_at, now))
+		return;
+	arbiter->resolve_at = ha_time_add(now, recent ? RESOLVE_GAP_US : RESOLVE_SLOW_GAP_US);
+	(void)!net_resolve_next_hop(a->net, &address); /* the pings show whether it has helped */
 }
 
 /* Counts a regular question, as opposed to a repeated one; returns whether this is one. */
@@ -180,11 +225,8 @@ static bool count(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 	arbiter->regular_at = ha_time_add(now, a->host->config->timing.timeout_us / PER_TIMEOUT);
 	if (++arbiter->misses > SILENT_MISSES)
 		change(a, arbiter, ARBITER_SILENT);
-	if (arbiter->share.asked == SHARE_OF) {
-		arbiter->percent = arbiter->share.answered * 100 / SHARE_OF;
-		arbiter->share.asked = arbiter->share.answered = 0;
-	}
-	arbiter->share.asked++;
+	arbiter->regular++;
+	arbiter->missing = arbiter->missing << 1 | 1;
 	return true;
 }
 
@@ -202,10 +244,15 @@ static ha_time ask_again_at(const struct arbiters *a, const struct arbiter *arbi
 static void ask(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	unsigned int slot = arbiter->asked % QUESTIONS;
-	struct echo echo = {.id = a->id, .sequence = (uint16_t)arbiter->asked};
+	/* Confirming keeps the neighbour entry from changing its state every half minute. After each
+	 * such change, Linux ignores an ARP reply with a new address for a second (locktime). */
+	struct echo echo = {.id = a->id,
+			    .sequence = (uint16_t)arbiter->asked,
+			    .confirm = arbiter->answered && !arbiter->unanswered};
 	bool v6 = arbiter->to.ss_family == AF_INET6, regular = count(a, arbiter, now);
 
-	arbiter->ask_at = ask_again_at(a, arbiter, now);
+	arbiter->sent = ha_time_max(now, clock_boot());
+	plan(arbiter, ask_again_at(a, arbiter, now));
 	arbiter->own = is_own(a, arbiter);
 	arbiter->questions[slot].cookie = 0;
 	if (arbiter->own || open_socket(a, v6) < 0 ||
@@ -213,8 +260,10 @@ static void ask(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 		return;
 	arbiter->questions[slot].cookie = echo.cookie;
 	arbiter->questions[slot].at = clock_boot();
-	arbiter->questions[slot].again = !regular;
+	arbiter->questions[slot].number = regular ? arbiter->regular : 0;
 	arbiter->asked++;
+	resolve_if_silent(a, arbiter, now);
+	arbiter->unanswered++;
 	if (echo_ask(&a->sockets[v6], &arbiter->to, &echo) < 0)
 		arbiter->questions[slot].cookie = 0; /* no route, for example: that is silence */
 }
@@ -252,14 +301,13 @@ void arbiters_reload(struct arbiters *a)
 		(void)snprintf(arbiter->address, sizeof arbiter->address, "%s", *address);
 		(void)!address_parse(*address, &arbiter->to); /* it was checked */
 		arbiter->since_wall_us = clock_wall_us();
-		arbiter->percent = 100;
 		for (size_t i = 0; i < n_old; i++)
 			if (strcmp(old[i].address, *address) == 0)
 				*arbiter = old[i];
 	}
 }
 
-int arbiters_new(struct host *host, const struct net *net, struct arbiters **ret)
+int arbiters_new(struct host *host, struct net *net, struct arbiters **ret)
 {
 	struct arbiters *a = calloc(1, sizeof *a);
 

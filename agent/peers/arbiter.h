@@ -14,8 +14,8 @@
 
 struct arbiters;
 
-/* `net` tells which addresses this node has itself: those decide nothing. */
-_must_check_ int arbiters_new(struct host *host, const struct net *net, struct arbiters **ret);
+/* `net` is borrowed. It tells which addresses are local, and resolves next hops (rule A21). */
+_must_check_ int arbiters_new(struct host *host, struct net *net, struct arbiters **ret);
 struct arbiters *arbiters_free(struct arbiters *arbiters);
 /* host->config is another one now. */
 void arbiters_reload(struct arbiters *arbiters);

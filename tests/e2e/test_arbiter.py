@@ -276,17 +276,18 @@ def test_pair_arbiter_unreachable(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_pair_busy_gateway(use_cluster):
-    """As routers do, the gateway answers a third of the pings: that is told, and who is left alone serves without a break."""
-    c = use_cluster(Pair().up())
+@pytest.mark.parametrize('detection, drops', [('300ms', 'limit rate over 8/second burst 2 packets'),
+                                              ('1s', 'numgen random mod 100 < 65')],
+                         ids=['rate-limit', 'random-loss'])
+def test_pair_busy_gateway(use_cluster, detection, drops):
+    """The gateway answers a third of the pings: status reports it, and the last node serves without
+    a break. At 25 pings a second, random loss needs the longer detection time (rule A20)."""
+    c = use_cluster(Pair(detection).up())
     c.wait('all to be well', c.whole)
-    sh('ip', 'netns', 'exec', c.ns('g'), 'nft', '-f', '-', input='''table ip busy {
-chain input {
-type filter hook input priority 0
-icmp type echo-request numgen random mod 100 < 65 drop
-}
-}
-''')
+    rules = ' '.join(f'ip saddr {c.address(n, 0)} icmp type echo-request {drops} drop;'
+                     for n in c.names)
+    c.run_in('g', 'nft',
+             f'table ip busy {{ chain input {{ type filter hook input priority 0; {rules} }}; }}')
     checked = c.run_in('n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf').stderr
     check(f'arbiter = "{GATEWAY}" answers only' in checked, checked)
     c.wait('the status to tell it', lambda: f'arbiter {GATEWAY} answers only' in c.cli('n2', 'status', check=False).stdout)
@@ -294,7 +295,7 @@ icmp type echo-request numgen random mod 100 < 65 drop
     c.power_off('n1')
     c.wait('the other node to serve', lambda: w.answering(w.now() - 100000, w.now()) == ['n2'])
     since = w.now()
-    time.sleep(4)  # each of its 13 timeouts would be interrupted by chance
+    time.sleep(4)  # several leases, each of which could end by chance
     outage = w.outage_ms(since, w.now())
     check(outage < 200, f'{outage:.0f} ms without service while nothing happened')
     report(f'no break over {outage:.0f} ms')

@@ -12,6 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	char text[NET_ROUTE_STRLEN];
 	struct nlmsghdr *message;
 	struct net_kernel_route any;
+	struct net_next_hop hop;
 	struct net_route route;
 	struct net_link link;
 	const char *name;
@@ -34,6 +35,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		assert(index > 0);
 	if (netlink_parse_gateway(message, &index, &address.ip) >= 0)
 		assert(index > 0 && address.ip.family != AF_UNSPEC);
+	if (netlink_parse_next_hop(message, &hop) >= 0)
+		assert(hop.link > 0 && hop.address.family == hop.source.family);
 	if (netlink_parse_route(message, &route) >= 0) {
 		assert(route.to.length <= net_ip_bits(route.to.family));
 		assert(strlen(net_route_format(text, &route)) < sizeof text);

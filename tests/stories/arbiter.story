@@ -38,6 +38,14 @@ story without an arbiter it has no view; when that ceases to answer, its lease e
 	n0 goes on for 200ms; n0 waits; not self(n0).lease_valid
 	set n0.arbiter=yes; n0 goes on for (TIMEOUT + 2 * LEASE); n0 serves # by itself
 
+# The pings are not in step with the heartbeats.
+story after the last reply of the arbiter the whole lease is left for a pause (A20)
+	for pings in 10..25
+		n0 starts alone; n0 goes on for 2s; set n0.arbiter=no
+		for ping in 1..$pings: n0 goes on for 40ms; n0 gets ARBITER asked=n0.now
+		n0 goes on for (LEASE - 1ms); n0 serves; self(n0).lease_valid
+		n0 goes on for 2ms; n0 waits
+
 story whose address answers is served: it stays where it is, and the status says by whom (A5)
 	n1 starts alone; the questions of n1 for the address get ANSWERED
 	n1 goes on for 3s; n1 waits; n1.claims = 0

@@ -9,7 +9,7 @@
 #include "include/deciders.h"
 #include "util/echo.h"
 
-#define TIMEOUT_US (50 * USEC_PER_MSEC) /* a question each 10 ms */
+#define TIMEOUT_US (240 * USEC_PER_MSEC) /* a ping each 40 ms */
 
 struct fixture {
 	struct world *net;
@@ -106,7 +106,7 @@ ARBITER_TEST(answers)
 	assert_true(take_heard(f) > 0);
 	asked = info(f, 0).asked;
 	pass(f, 200);
-	assert_in_range(info(f, 0).asked - asked, 3, 21);
+	assert_in_range(info(f, 0).asked - asked, 0, 7);
 	assert_int_equal(f->w.n_said, 0);
 	/* any one will do */
 	shell_there(f->net, "ip addr del 10.0.0.2/24 dev right");
@@ -114,8 +114,8 @@ ARBITER_TEST(answers)
 	assert_int_equal(f->w.said[0].id, EVENT_ARBITER_SILENT);
 	assert_string_equal(f->w.said[0].text, "10.0.0.2");
 	(void)take_heard(f);
-	pass(f, 100);
-	assert_true(take_heard(f) > 0);
+	UNTIL (take_heard(f) > 0)
+		pass(f, 10);
 	shell_there(f->net, "ip addr add 10.0.0.2/24 dev right");
 	await_state(f, 0, ARBITER_ANSWERS);
 	assert_int_equal(f->w.said[1].id, EVENT_ARBITER_ANSWERS);
@@ -145,21 +145,21 @@ ARBITER_TEST(partly)
 
 	shell_there(f->net,
 		    "nft 'table inet busy { chain input { type filter hook input priority 0;"
-		    "icmp type echo-request numgen random mod 100 < 65 drop;"
-		    "icmpv6 type echo-request numgen random mod 100 < 65 drop; }; }'");
+		    "icmp type echo-request numgen inc mod 3 != 0 drop;"
+		    "icmpv6 type echo-request numgen inc mod 3 != 0 drop; }; }'");
 	start(f, v4);
 	for (int i = 0; i < 2; i++) {
 		await_state(f, 0, ARBITER_ANSWERS);
-		for (int k = 0; k < 500 && info(f, 0).percent == 100; k++)
+		UNTIL (info(f, 0).percent < 40)
 			pass_unheeded(f);
-		assert_in_range(info(f, 0).percent, 10, 70);
+		assert_in_range(info(f, 0).percent, 10, 39);
 		f->config.arbiters = v6;
 		arbiters_reload(f->arbiters);
 	}
 	f->config.timing.timeout_us = USEC_PER_SEC;
 	asked = info(f, 0).asked;
 	begin = clock_boot();
-	while (info(f, 0).asked < asked + 60) /* regularly it would take 12 s */
+	while (info(f, 0).asked < asked + 60) /* regularly it would take 10 s */
 		pass_unheeded(f);
 	assert_in_range(us_since(begin), 0, 9 * USEC_PER_SEC);
 	f->config.timing.timeout_us = TIMEOUT_US;
@@ -167,6 +167,66 @@ ARBITER_TEST(partly)
 	for (int k = 0; k < 1000 && info(f, 0).percent < 90; k++)
 		pass_unheeded(f);
 	assert_in_range(info(f, 0).percent, 90, 100);
+}
+
+/* Rule A20. No reply is read, and the clock is virtual. Returns the number of pings in `us`. */
+static unsigned int count_pings(struct fixture *f, uint64_t us)
+{
+	ha_time now = clock_boot(), end = ha_time_add(now, us), last = HA_TIME_ZERO;
+	unsigned int n = 0;
+
+	for (; ha_time_before(now, end); now = ha_time_add(now, USEC_PER_MSEC)) {
+		uint64_t asked = info(f, 0).asked;
+
+		arbiters_dispatch(f->arbiters, now);
+		if (info(f, 0).asked == asked)
+			continue;
+		assert_true(ha_time_since(now, last) >= 40 * USEC_PER_MSEC);
+		last = now;
+		n++;
+	}
+	return n;
+}
+
+ARBITER_TEST(rate_is_bounded_for_every_timeout)
+{
+	static const unsigned int timeouts_ms[] = {30, 100, 240, 1000, 60000};
+	char *addresses[] = {"10.0.0.2", NULL};
+	unsigned int pings = 0;
+
+	for (size_t i = 0; i < sizeof timeouts_ms / sizeof *timeouts_ms; i++) {
+		f->arbiters = arbiters_free(f->arbiters);
+		f->config.timing.timeout_us = TIMEOUT_US;
+		start(f, addresses);
+		await_state(f, 0, ARBITER_ANSWERS);
+		f->config.timing.timeout_us = timeouts_ms[i] * USEC_PER_MSEC;
+		pings = count_pings(f, 2 * f->config.timing.timeout_us + USEC_PER_SEC);
+	}
+	assert_true(pings > 24); /* below the limit, pings are repeated: 13 are regular */
+}
+
+/* Rule A21. The kernel would never verify the neighbour entry by itself. */
+ARBITER_TEST(next_hop_changes_its_hardware_address)
+{
+	static char *const addresses[] = {"10.0.0.2", "fd00::2", "10.9.0.1", "fd09::1"};
+
+	shell("for v in 4 6; do cd /proc/sys/net/ipv$v/neigh/left &&"
+	      "echo 3600 >delay_first_probe_time && echo 3600000 >base_reachable_time_ms; done &&"
+	      "ip route add 10.9.0.0/24 via 10.0.0.2 && ip route add fd09::/64 via fd00::2");
+	shell_there(f->net, "ip link set lo up && ip addr add 10.9.0.1/32 dev lo &&"
+			    "ip addr add fd09::1/128 dev lo nodad");
+	for (size_t i = 0; i < sizeof addresses / sizeof *addresses; i++) {
+		char *one[] = {addresses[i], NULL};
+		uint64_t answered;
+
+		start(f, one);
+		await_state(f, 0, ARBITER_ANSWERS);
+		shell_there(f->net, "ip link set right address 02:00:00:00:01:%02zx", i);
+		answered = info(f, 0).answered;
+		UNTIL (info(f, 0).answered > answered + 5)
+			pass_unheeded(f);
+		f->arbiters = arbiters_free(f->arbiters);
+	}
 }
 
 /* The newest question on the wire that is a request of ours. */
