@@ -163,6 +163,10 @@ static bool predict(struct drill *d)
 		return false;
 	}
 	group = field_find(answer, "groups", d->group);
+	if (field_bool(group, "unreachable") && !field_is(group, "after", d->from)) {
+		say(d, false, "expected node, by simulation", field_string(group, "text"));
+		return false;
+	}
 	copy(d->expected, sizeof d->expected, field_string(group, "after"));
 	say(d, d->expected[0] && strcmp(d->expected, d->from) != 0, "expected node, by simulation",
 	    d->expected[0] ? d->expected : "none: the group would stay down");
@@ -330,6 +334,18 @@ static void check_others(struct drill *d, const json_t *status)
 	say(d, !detail[0], "groups on other nodes kept running", detail);
 }
 
+/* A group that is online is of no use on a node that clients cannot reach (rules G16, A23). */
+static void check_reachable(struct drill *d, const json_t *status)
+{
+	const json_t *group = field_find(status, "groups", d->group);
+	const json_t *from = field_find(d->before, "servers", d->from);
+	const json_t *to = field_find(status, "servers", d->to);
+
+	if (field_is(group, "service", "unreached") ||
+	    (field_is(from, "arbiter", "good") && field_is(to, "arbiter", "lost")))
+		say(d, false, "clients can reach the group", "for the reason: holdfast status");
+}
+
 static void check_result(struct drill *d)
 {
 	const json_t *status;
@@ -342,8 +358,10 @@ static void check_result(struct drill *d)
 		say(d, strcmp(d->expected, d->to) == 0, "it runs on the expected node",
 		    d->expected);
 	status = call_status(d->cli);
-	if (status)
-		check_others(d, status);
+	if (!status)
+		return;
+	check_reachable(d, status);
+	check_others(d, status);
 }
 
 /* ---- afterwards ---- */

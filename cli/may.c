@@ -53,6 +53,18 @@ static void ask_permit(struct may *m, const json_t *status)
 	}
 }
 
+/* Rule L21: a node with slow heartbeats can neither take groups nor keep other leases alive. */
+static void ask_delays(struct may *m, const json_t *status)
+{
+	const json_t *server;
+
+	field_each (server, status, "servers")
+		if (!field_is(server, "name", m->node) &&
+		    field_integer(server, "lease_delay_us") > 0)
+			because(m, "the heartbeats of node %s are too slow for a lease",
+				field_string(server, "name"));
+}
+
 /* Whatever is on its way now could need this node. */
 static void ask_groups(struct may *m, const json_t *status)
 {
@@ -63,14 +75,33 @@ static void ask_groups(struct may *m, const json_t *status)
 			because(m, "group %s is starting or stopping", field_string(group, "name"));
 }
 
-static void ask_future(struct may *m)
+/* The simulation has a perfect network, so it cannot show a connection that is only poor. */
+static void ask_successor(struct may *m, const json_t *status, const json_t *group)
+{
+	const char *name = field_string(group, "after");
+	const json_t *from = field_find(status, "servers", m->node);
+	const json_t *to = field_find(status, "servers", name);
+
+	if (field_is(from, "arbiter", "good") &&
+	    (field_is(to, "arbiter", "unstable") || field_is(to, "arbiter", "lost")))
+		because(m, "group %s would move to %s, which does not reach the arbiter reliably",
+			field_string(group, "name"), name);
+}
+
+static void ask_future(struct may *m, const json_t *status)
 {
 	_cleanup_json_ json_t *future = tool_foresee(m->cli, "leave", m->node);
 	const json_t *group;
 
-	field_each (group, future, "groups")
-		if (*field_string(group, "before") && !*field_string(group, "after"))
+	field_each (group, future, "groups") {
+		bool moves = field_is(group, "before", m->node);
+
+		if (*field_string(group, "before") &&
+		    (!*field_string(group, "after") || (moves && field_bool(group, "unreachable"))))
 			because(m, "%s", field_string(group, "text"));
+		else if (moves)
+			ask_successor(m, status, group);
+	}
 }
 
 static void judge(struct may *m)
@@ -94,6 +125,7 @@ static void judge(struct may *m)
 		return;
 	}
 	ask_permit(m, status);
+	ask_delays(m, status);
 	if (!field_bool(status, "quorate"))
 		because(m, "node %s has no quorum", field_string(status, "self"));
 	else if (field_is(status, "mode", "suspended"))
@@ -102,7 +134,7 @@ static void judge(struct may *m)
 	else
 		ask_groups(m, status);
 	if (!json_array_size(m->reasons))
-		ask_future(m);
+		ask_future(m, status);
 }
 
 /* ---- taking it ---- */

@@ -154,8 +154,9 @@ static void add_settings(struct cli *cli, json_t *status, const struct render_ki
 static void print_advice(FILE *out, const json_t *status)
 {
 	const char *watchdog = field_string(field_object(status, "watchdog"), "state");
-	bool arbiter = json_array_size(field_array(status, "arbiters")) > 0;
 	bool fencing = json_array_size(field_array(status, "fencing")) > 0;
+	bool arbiter = json_array_size(field_array(status, "arbiters")) > 0 && !fencing &&
+		       json_array_size(field_array(status, "servers")) == 2; /* it has a vote */
 	const char *programs = arbiter ? "fencing, a third node or a quorum disk" : NULL;
 	bool link = heartbeat_count(status) == 1;
 

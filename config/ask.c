@@ -20,6 +20,12 @@ bool config_has_arbiter(const struct config *config)
 	       !a->witness && !b->witness && a->votes > 0 && a->votes == b->votes;
 }
 
+bool config_pings_arbiter(const struct config *config)
+{
+	return config->arbiters && !config_has_quorum_disk(config) &&
+	       config_count_nodes(config) > 1;
+}
+
 uint8_t config_storage_levels(const struct config *config, uint8_t node)
 {
 	uint8_t levels = 0;

@@ -282,7 +282,7 @@ static void config_check_quorum_disk(const struct config *config, struct config_
 
 /* ---- an arbiter (protocol.md, rule A1): what cannot be one ---- */
 
-/* Why there is none although one is named. */
+/* With more nodes or with fencing it has no vote, and only guides placement (rule A23). */
 static void check_use(const struct config *config, struct config_report *report)
 {
 	unsigned int line = config_key_line(config, "arbiter");
@@ -293,16 +293,10 @@ static void check_use(const struct config *config, struct config_report *report)
 		config_report_error(report, line,
 				    "cluster: arbiter cannot be used together with a quorum disk, "
 				    "which decides alone. Remove arbiter or quorum_disk");
-	else if (config->takeover == TAKEOVER_FENCE)
+	else if (config_count_nodes(config) < 2)
 		config_report_warning(report, line,
-				      "cluster: arbiter has no effect with takeover = \"fence\", "
-				      "where fencing decides. Remove one of the two keys");
-	else if (config_count_nodes(config) != 2)
-		config_report_warning(
-			report, line,
-			"cluster: arbiter is for two nodes and has no effect with %u. Remove it",
-			config_count_nodes(config));
-	else
+				      "cluster: arbiter has no effect with one node. Remove it");
+	else if (config_count_nodes(config) == 2 && config->takeover == TAKEOVER_LEASE)
 		config_report_error(report, line,
 				    "cluster: arbiter needs two nodes that can both run groups and "
 				    "have the same number of votes. Remove witness and votes");
@@ -338,10 +332,11 @@ static void check_ping_rate(const struct config *config, struct config_report *r
 {
 	if (!config_has_arbiter(config) || config->timing.timeout_us >= 3 * ARBITER_PING_GAP_US)
 		return;
-	config_report_warning(report, config_key_line(config, "arbiter"),
-			      "cluster: the arbiter is pinged at most every 40 ms. With a detection "
-			      "time below 120 ms, one lost ping can stop the groups of a node that "
-			      "runs alone. Set detection_time = \"240ms\" or longer");
+	config_report_warning(
+		report, config_key_line(config, "arbiter"),
+		"cluster: the arbiter is pinged at most every 40 ms. With a detection "
+		"time below 120 ms, one lost ping can stop the groups of a node that "
+		"runs alone. Set detection_time = \"240ms\" or longer");
 }
 
 /* Which addresses can be an arbiter, and for whom; needs groups. */

@@ -64,7 +64,7 @@ static bool cannot_lease(const struct core *c, unsigned int node)
 {
 	bool leased = c->peers[node].head.lease_epoch != 0;
 
-	if (place_misses_hold(c, node))
+	if (place_misses_hold(c, node) || connectivity_lacks_lease(c, node))
 		return true;
 	for (uint16_t g = 0; !leased && g < c->cfg.n_groups; g++)
 		if (c->peers[node].groups[g].state != GROUP_OFFLINE)

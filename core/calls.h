@@ -102,6 +102,17 @@ uint64_t lease_clear_us(const struct core *c, uint64_t lease_us);
 /* Newest epoch accepted here without `node`: no older lease of that node is prolonged (L8). */
 uint64_t lease_excluded(const struct core *c, unsigned int node);
 
+/* ---- connectivity.c: what each node reports of its network (rules A22 to A24, L20, L21) ---- */
+struct connectivity connectivity_of(const struct core *c, unsigned int node);
+/* `node` is starved of grants and has no lease now, so it could start nothing. */
+bool connectivity_lacks_lease(const struct core *c, unsigned int node);
+uint8_t connectivity_summary(const struct vector_head *head, struct connectivity report);
+/* The round trip to `node`, if it has been too long for `phase` for a timeout; otherwise 0. */
+uint64_t connectivity_delay_us(const struct core *c, unsigned int node, enum lease_phase phase);
+void connectivity_heard(struct core *c, uint8_t node); /* it has a new head */
+void connectivity_arbiter_replied(struct core *c, const struct core_event *event);
+void connectivity_step(struct core *c);
+
 /* ---- rows.c ---- */
 int version_compare(const struct version *a, const struct version *b); /* -1, 0, 1 */
 /* No view may be proposed with this epoch any more. */

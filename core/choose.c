@@ -28,9 +28,12 @@ static unsigned int against(const struct core *c, uint16_t group, unsigned int n
 /* Less is better; within one rank the order of the list decides. */
 static unsigned int rank(const struct core *c, uint16_t group, unsigned int node)
 {
-	return (place_barred(c, group, node) ? RANKS : 0U) +
+	struct connectivity report = connectivity_of(c, node); /* rules A24, L21 */
+	bool doubtful = monitor_any_error(c, node) || report.arbiter == ARBITER_REACH_LOST;
+
+	return (place_barred(c, group, node) || report.starved ? RANKS : 0U) +
 	       (team_fits(c, group, node) ? 0U : UNFITTING) + 4 * against(c, group, node, false) +
-	       (exclude_avoids(c, group, node) ? 2U : 0U) + (monitor_any_error(c, node) ? 1U : 0U);
+	       (exclude_avoids(c, group, node) ? 2U : 0U) + (doubtful ? 1U : 0U);
 }
 
 /* Rule G22: what runs there goes on without a break, if anybody reaches it. */

@@ -270,6 +270,7 @@ static void take_event(struct core *c, const struct core_event *event)
 		break;
 	case CORE_EVENT_ARBITER:
 		ask_arbiter_answered(c, event);
+		connectivity_arbiter_replied(c, event);
 		break;
 	case CORE_EVENT_ASKED:
 		ask_answered(c, event);
@@ -314,6 +315,7 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 		view_step(c); /* and what is waived */
 		disk_step(c);
 		lease_step(c);
+		connectivity_step(c);
 		proof_step(c);
 		request_step(c);
 		site_step(c);

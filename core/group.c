@@ -315,6 +315,16 @@ static void forget_failure(struct core *c, uint16_t group)
 	}
 }
 
+/* The worst of what the daemon has found and of what the core knows itself (rules G30, A24). */
+static uint8_t obstacle_of(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups[group];
+
+	if (found_in_use(c, group))
+		return OBSTACLE_IN_USE;
+	return g->cut_off && g->obstacle < OBSTACLE_LINK ? (uint8_t)OBSTACLE_LINK : g->obstacle;
+}
+
 void group_obstacle(struct core *c, const struct core_event *event)
 {
 	uint16_t group = event->obstacle.group;
@@ -330,7 +340,8 @@ void group_obstacle(struct core *c, const struct core_event *event)
 		      event->obstacle.text);
 	if (clear && what == OBSTACLE_NONE)
 		forget_failure(c, group);
-	c->groups[group].obstacle = c->peers[c->self].groups[group].obstacle = obstacle;
+	c->groups[group].obstacle = obstacle;
+	c->peers[c->self].groups[group].obstacle = obstacle_of(c, group);
 	todo(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
 
@@ -879,8 +890,7 @@ static void publish(struct core *c)
 		uint8_t found = found_of(c, i);
 
 		/* the coordinator may wait for it */
-		if (found != told->groups[i].found ||
-		    found_in_use(c, i) != (told->groups[i].obstacle == OBSTACLE_IN_USE))
+		if (found != told->groups[i].found || obstacle_of(c, i) != told->groups[i].obstacle)
 			todo(c, TODO_PLACE | TODO_AGAIN);
 		told->groups[i] = (struct group_actual){
 			.since = c->groups[i].since,
@@ -888,8 +898,7 @@ static void publish(struct core *c)
 			.failed_attempt = c->groups[i].failed_attempt,
 			.by_monitor = c->groups[i].failed_cause == CAUSE_MONITOR,
 			.halted = c->groups[i].halted,
-			.obstacle = found_in_use(c, i) ? (uint8_t)OBSTACLE_IN_USE
-						       : c->groups[i].obstacle,
+			.obstacle = obstacle_of(c, i),
 			.found = found,
 		};
 	}

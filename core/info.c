@@ -170,6 +170,9 @@ void core_peer_info(const struct core *c, uint8_t node, ha_time now, struct core
 		.installed = h->installed,
 		.order = c->node_intents[node].request,
 		.hears = hears,
+		.connectivity = connectivity_of(c, node),
+		.lacks_lease = connectivity_lacks_lease(c, node),
+		.delay_us = connectivity_delay_us(c, node, LEASE_RENEW),
 	};
 	ret->phase = phase(c, node, ret, now);
 	if (own(c)->installed.epoch && !node_mask_has(own(c)->installed.members, node))
@@ -253,6 +256,7 @@ void core_group_info(const struct core *c, uint16_t group, ha_time now, struct c
 		.waits_for = UINT16_MAX,
 		.waits_node = NODE_NONE,
 		.answered_by = "",
+		.local_obstacle = c->groups[group].obstacle,
 	};
 	if (is_coordinator(c) && row->wanted == WANTED_ONLINE && holder == NODE_NONE)
 		ret->may_run_on = c->groups[group].may_run_on;

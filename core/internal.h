@@ -167,6 +167,7 @@ struct group {
 	bool halted;	       /* by a final action, in that attempt: nobody is to have it (G14) */
 	uint8_t tried_attempt; /* a failed stop was tried again for this one */
 	uint8_t obstacle;      /* enum group_obstacle, here */
+	bool cut_off;	       /* rule A24 adds OBSTACLE_LINK to that */
 	struct request_id order; /* the last command seen in its row */
 	uint8_t cause;		 /* enum intent_cause of the goal */
 	uint16_t first, n;	 /* its resources are neighbours in the configuration */
@@ -371,6 +372,26 @@ struct lull {
 	ha_time paced[LULL_NODES_MAX];
 };
 
+enum lease_phase { LEASE_RENEW, LEASE_BEGIN, LEASE_PHASE_COUNT_ };
+
+/* Of heartbeats to one peer (rule L20). */
+struct round_trip {
+	uint64_t us;
+	ha_time slow_since[LEASE_PHASE_COUNT_]; /* too long for that phase; ZERO: it is not */
+};
+
+/* connectivity.c */
+struct connectivity_state {
+	struct connectivity own;
+	uint8_t summary;      /* connectivity_summary() in the last step */
+	bool lossy;	      /* too many pings are lost, with hysteresis (rule A22) */
+	bool recovering;      /* it was cut off, and the connection is not stable yet (A24) */
+	ha_time lost_at;      /* the last step in which the arbiter was LOST; ZERO: none */
+	ha_time behind_since; /* LOST here and GOOD on another node (rule A23); ZERO: not so */
+	ha_time starved_at;   /* the last step in which grants were too late (rule L21) */
+	struct round_trip round_trips[NODES_MAX];
+};
+
 struct clique_input {
 	node_mask edges[NODES_MAX]; /* by node: its mutual neighbours among the candidates */
 	uint8_t groups[NODES_MAX];  /* by node: how many it is to run */
@@ -532,6 +553,7 @@ struct core {
 
 	struct quorum_disk disk;
 	struct site site;
+	struct connectivity_state connectivity;
 
 	/* two nodes with an arbiter (rules A1 to A9) */
 	ha_time arbiter_asked; /* newest question that an arbiter has answered */

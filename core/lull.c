@@ -215,7 +215,8 @@ static node_mask choose_pacers(const struct core *c)
 static bool can_lull(const struct core *c)
 {
 	return c->cfg.lull_us && c->cfg.kernel && c->cfg.n_nodes <= LULL_NODES_MAX && others(c) &&
-	       !c->cfg.arbiter && !c->cfg.disk_timeout_us && !c->cfg.site_lease_us;
+	       !c->cfg.arbiter && !c->cfg.pings_arbiter && !c->cfg.disk_timeout_us &&
+	       !c->cfg.site_lease_us && !c->connectivity.own.starved;
 }
 
 static bool is_settled(const struct core *c)

@@ -244,6 +244,9 @@ static uint8_t loss_cause(const struct core *c, uint16_t group)
 		return CAUSE_SITE;
 	if (place_misses_hold(c, owner) && c->peers[owner].groups[group].state == GROUP_OFFLINE)
 		return CAUSE_FAILOVER; /* without the quorum disk it gets no lease (B10) */
+	if (connectivity_lacks_lease(c, owner) &&
+	    c->peers[owner].groups[group].state == GROUP_OFFLINE)
+		return CAUSE_FAILOVER; /* its grants arrive too late (L21) */
 	if (!place_failed(c, group, owner) && copies_lost(c, group, owner))
 		return CAUSE_START; /* it lacks the data: no failure of the group (U5) */
 	if (!place_failed(c, group, owner))

@@ -39,6 +39,7 @@ static struct peer_entry make_entry(struct core *c, uint8_t n, ha_time now)
 	if (is_self(c, n))
 		return (struct peer_entry){.incarnation = own(c)->incarnation,
 					   .stamp = now,
+					   .age_us = connectivity_pack(c->connectivity.own),
 					   .paths = (uint8_t)c->lull.pacers};
 	if (!p->echo_incarnation) { /* by our disk only (rule P6) */
 		e.incarnation = p->blank ? 0 : p->known;
@@ -202,7 +203,9 @@ static bool head_matters(const struct vector_head *a, const struct vector_head *
 	       !view_equal(&a->accepted, &b->accepted) ||
 	       !view_equal(&a->installed, &b->installed) || a->intent_digest != b->intent_digest ||
 	       a->actual_digest != b->actual_digest || a->durable_digest != b->durable_digest ||
-	       a->pending_hash != b->pending_hash || a->config_hash != b->config_hash;
+	       a->pending_hash != b->pending_hash || a->config_hash != b->config_hash ||
+	       connectivity_summary(a, vector_connectivity(a)) !=
+		       connectivity_summary(b, vector_connectivity(b));
 }
 
 /*
@@ -234,6 +237,7 @@ static void take_head(struct core *c, uint8_t node, const struct vector_head *h)
 	}
 	p->head = *h;
 	view_heard(c, node, restarted);
+	connectivity_heard(c, node);
 	p->head_received = c->now;
 	p->verified = true;
 	epoch_heard(c, h->promised);

@@ -444,6 +444,40 @@ static inline node_mask vector_pacers(const struct vector_head *head)
 	return head->node < head->n_peers ? head->peer[head->node].paths : 0;
 }
 
+/* How well the arbiter answers a node (rule A22). The values are part of the wire format. */
+enum arbiter_reach {
+	ARBITER_REACH_UNKNOWN, /* no arbiter, no result yet, or a version that does not report */
+	ARBITER_REACH_GOOD,
+	ARBITER_REACH_UNSTABLE, /* it answers, but many pings are lost, or it was LOST recently */
+	ARBITER_REACH_LOST,	/* no reply for a timeout */
+};
+
+/* What a node reports about its own network. All zeros: nothing is known. */
+struct connectivity {
+	uint8_t arbiter;      /* enum arbiter_reach */
+	uint8_t loss_percent; /* of its recent pings to the best arbiter */
+	bool starved;	      /* grants arrive too late for a lease, or did recently (rule L21) */
+	uint16_t delay_ms;    /* the round trip that starves it; saturates */
+};
+
+/* The report travels in `age_us` of the sender's own entry, where older versions send 0 and which
+ * they never read (docs/wire.md). Bits 3 to 7 and 15 are reserved, and ignored on receipt. */
+static inline uint32_t connectivity_pack(struct connectivity report)
+{
+	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.loss_percent << 8 |
+	       (uint32_t)report.starved << 2 | report.arbiter;
+}
+
+static inline struct connectivity vector_connectivity(const struct vector_head *head)
+{
+	uint32_t bits = head->node < head->n_peers ? head->peer[head->node].age_us : 0;
+
+	return (struct connectivity){.arbiter = bits & 3,
+				     .starved = bits >> 2 & 1,
+				     .loss_percent = bits >> 8 & 0x7f,
+				     .delay_ms = (uint16_t)(bits >> 16)};
+}
+
 /*
  * A vector, or the part of one that a datagram carries: `head` is always whole, each row range
  * may cover some rows only. The row pointers belong to whoever made the vector: core_vector()

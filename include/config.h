@@ -455,6 +455,8 @@ bool config_waits_for_watchdogs(const struct config *config);
 bool config_fence_tie(const struct config *config);
 /* Rule A1: a node that is alone goes on while an arbiter answers. */
 bool config_has_arbiter(const struct config *config);
+/* Rule A23: nodes ping the arbiter and compare the results, whether or not it has a vote. */
+bool config_pings_arbiter(const struct config *config);
 /* docs/disk.md, B10: of two halves the one goes on that has the vote of a disk. */
 bool config_has_quorum_disk(const struct config *config);
 /* Rule W3: this server's watchdog ends programs before anybody may take over by a lease. */

@@ -161,7 +161,8 @@ struct core_event {
 			const char *text;      /* what it is, or NULL */
 		} obstacle;
 		struct {
-			ha_time asked; /* when the question was sent that was answered */
+			ha_time asked;	      /* when the question was sent that was answered */
+			uint8_t loss_percent; /* of the recent pings to the best arbiter */
 		} arbiter;
 		struct {
 			uint32_t operation;
@@ -388,9 +389,10 @@ void core_delegation(const struct core *core, struct delegation *ret);
 
 /* A state of the whole cluster, as a status tells it: for asking what would happen alone. */
 struct core_seed {
-	struct view view;  /* installed by `up` */
-	node_mask up;	   /* nodes whose agents run */
-	node_mask offline; /* of them: said STOPPED */
+	struct view view;	/* installed by `up` */
+	node_mask up;		/* nodes whose agents run */
+	node_mask offline;	/* of them: said STOPPED */
+	node_mask arbiter_lost; /* of them: get no reply from the arbiter; for the caller */
 	struct cluster_intent cluster;
 	uint64_t ratio_left_us;
 	struct group_intent group_intents[GROUPS_MAX];
@@ -495,6 +497,9 @@ struct core_peer_info {
 	/* `mode` for who waits for the end of an order: STARTING or STOPPING as soon as that is
 	 * agreed upon, and STARTING until a view has it */
 	uint8_t phase;
+	struct connectivity connectivity; /* by its newest heartbeat */
+	bool lacks_lease;		  /* it is starved, and has no lease now (rule L21) */
+	uint64_t delay_us; /* round trip from here, if too long for a lease (rule L20); else 0 */
 };
 /* Links on which `from` hears `to`, by the newest word of `from` (or our own): bit k is link k. */
 uint8_t core_paths(const struct core *core, uint8_t from, uint8_t to);
@@ -543,6 +548,7 @@ struct core_group_info {
 	node_mask failed_on;
 	node_mask shut_out;	     /* by its gates (rule M8) */
 	uint8_t obstacle[NODES_MAX]; /* enum group_obstacle, of members and self */
+	uint8_t local_obstacle;	     /* as of the last CORE_EVENT_OBSTACLE */
 };
 const char *group_obstacle_to_string(enum group_obstacle obstacle);
 /* For people, between "group web " and " on n2". */

@@ -146,6 +146,9 @@ struct core_timing {
 	uint64_t failure_expiry_us; /* online for so long, a group forgets failures; 0: never */
 };
 
+/* Rule A22: an arbiter without a vote counts as lost after this time at the earliest. */
+#define ARBITER_NO_VOTE_TIMEOUT_US USEC_PER_SEC
+
 struct core_config {
 	struct core_timing;
 	uint8_t n_nodes;
@@ -155,9 +158,10 @@ struct core_config {
 	uint16_t n_resources;
 	uint16_t n_monitors;
 	uint8_t n_exclusions;
-	uint8_t n_volumes; /* not with an arbiter (rule U11) */
-	uint8_t takeover;  /* enum takeover: which proof a lost owner needs */
-	bool arbiter;	   /* two nodes, and an address that shows which one is cut off (A1) */
+	uint8_t n_volumes;  /* not with an arbiter (rule U11) */
+	uint8_t takeover;   /* enum takeover: which proof a lost owner needs */
+	bool arbiter;	    /* two nodes, and an address that shows which one is cut off (A1) */
+	bool pings_arbiter; /* it has no vote, but shows which nodes clients can reach (A23) */
 	uint64_t disk_timeout_us; /* how long a hold on the quorum disk lasts (B5); 0: no disk */
 	/* two sites, one active (docs/sites.md) */
 	bool site;		   /* there is another site */

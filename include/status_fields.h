@@ -125,6 +125,8 @@ FIELD(server, TEXT, disk_status, .words = "Normal",
       METRIC("server_disk_up", "Whether a node writes to the quorum disk."))
 FIELD(server, FLAG, grants_us)
 FIELD(server, FLAG, permit)
+FIELD(server, TEXT, arbiter)
+FIELD(server, US, lease_delay_us)
 FIELD(server, TEXT, proof)
 FIELD(server, JSON, hears)
 FIELD(server, JSON, paths)

@@ -305,6 +305,8 @@ static _Noreturn void refuse_command(const struct question *q, const struct comm
 	if (code == ANSWER_OBSTACLE && command_concerns_group(c)) {
 		check_in_use(q, c->group);
 		why = facts_obstacle(q, c->group, c->target);
+		if (c->target < q->facts->n_nodes && q->facts->nodes[c->target].lacks_lease)
+			why = "its heartbeats are too slow for a lease";
 	}
 	if (code == ANSWER_BUSY)
 		refuse_busy(q, c, name);

@@ -89,10 +89,14 @@ static void collect_node(const struct question *q, uint8_t n, const struct core_
 		.agent_gone = info.agent_gone,
 		.keeps_us_out = info.keeps_us_out,
 		.hears = info.hears,
+		.connectivity = info.connectivity,
+		.lacks_lease = info.lacks_lease,
+		.delay_us = info.delay_us,
 	};
 	(void)snprintf(fact->name, sizeof fact->name, "%s", config->name);
 	fact->stalled_us = info.state == PEER_STALLED ? info.stalled_us : 0;
-	fact->usable = fact->member && info.mode == NODE_MODE_ONLINE && !fact->stalled_us;
+	fact->usable = fact->member && info.mode == NODE_MODE_ONLINE && !fact->stalled_us &&
+		       !info.lacks_lease;
 	collect_links(q, n);
 	collect_strange(q, n);
 }

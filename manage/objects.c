@@ -154,17 +154,28 @@ static const char *disk_status(const struct question *q, uint8_t node)
 				   : link_status(true, facts->nodes[node].on_disk);
 }
 
+static const char *arbiter_reach(const struct verdict_node *node)
+{
+	static const char *const words[] = {[ARBITER_REACH_UNKNOWN] = NULL,
+					    [ARBITER_REACH_GOOD] = "good",
+					    [ARBITER_REACH_UNSTABLE] = "unstable",
+					    [ARBITER_REACH_LOST] = "lost"};
+
+	return node->reached ? words[node->connectivity.arbiter] : NULL;
+}
+
 json_t *status_server(const struct question *q, size_t index)
 {
 	const struct node_config *config = config_node(q->config, index);
 	uint8_t n = (uint8_t)(config - q->config->nodes);
 	struct core_peer_info info;
 	bool cut_off = q->facts->nodes[n].cut_off; /* which is not silence, nor well */
-	bool heard, stalled;
+	bool heard, stalled, starved;
 
 	core_peer_info(q->core, n, q->now, &info);
 	heard = n != q->self && info.state != PEER_UNKNOWN;
 	stalled = info.state == PEER_STALLED && info.stalled_us;
+	starved = q->facts->nodes[n].reached && info.connectivity.starved;
 	return status_json(
 		server, .name = config->name, .id = n, .self = n == q->self, .votes = config->votes,
 		.hosts = !config->witness,
@@ -179,6 +190,9 @@ json_t *status_server(const struct question *q, size_t index)
 		.quarantine_us = info.quarantine_us, .config_differs = info.config_differs,
 		.disk_status = disk_status(q, n), .grants_us = info.grants_us,
 		.permit = info.permit, .proof = proof_to_string((enum proof)info.proof),
+		.arbiter = arbiter_reach(&q->facts->nodes[n]),
+		.lease_delay_us =
+			starved ? info.connectivity.delay_ms * USEC_PER_MSEC : STATUS_NONE,
 		.hears = status_nodes(q->config, info.hears), .paths = paths_json(q, n),
 		.monitors_in_error = monitors_in_error(q, n, false),
 		.critical_in_error = monitors_in_error(q, n, true),

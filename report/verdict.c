@@ -679,6 +679,7 @@ void verdict_judge(const struct verdict_facts *facts, struct verdict *ret)
 	}
 	verdict_check_volumes(facts, ret);
 	verdict_check_tie(facts, ret); /* a group that is down is worse */
+	verdict_check_connectivity(facts, ret);
 	if (facts->quorate) {
 		check_votes(facts, ret);
 		for (uint16_t g = 0; g < facts->n_groups; g++)

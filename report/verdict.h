@@ -54,6 +54,9 @@ struct verdict_node {
 	const char *no_commands; /* a member that none reach: why; NULL: they do */
 	uint64_t stalled_us;	 /* a member: for how long its agent has not run; 0: it does */
 	bool unfit;		 /* a critical monitor is in error on it: it is given no group */
+	struct connectivity connectivity; /* these three as in struct core_peer_info */
+	bool lacks_lease;
+	uint64_t delay_us;
 	/* docs/fencing.md */
 	uint8_t fence_check;	/* enum fence_check, over all members */
 	uint8_t fence_state;	/* enum fence_state, of an order to fence it */
@@ -213,6 +216,8 @@ char *verdict_names(const struct verdict_facts *facts, node_mask nodes,
 void verdict_check_quorum(const struct verdict_facts *facts, struct verdict *verdict);
 /* Who is no member, is about to leave or cannot be heard well. */
 void verdict_check_nodes(const struct verdict_facts *facts, struct verdict *verdict);
+/* Nodes that do not reach the arbiter, or whose heartbeats are too slow for a lease. */
+void verdict_check_connectivity(const struct verdict_facts *facts, struct verdict *verdict);
 void verdict_check_stalled(const struct verdict_node *node, struct verdict *verdict);
 /* Something shows that it has power, though it is not heard. */
 bool verdict_is_alive(const struct verdict_node *node);

@@ -226,8 +226,8 @@ static void look_at_group(struct obstacles *o, uint16_t g, ha_time now)
 		}
 	}
 	bool over = finding.obstacle == OBSTACLE_NONE && !finding.lost_us && finding.gone_us;
-	if (finding.obstacle == info.obstacle[o->host->self] && !over &&
-	    finding.waits == o->said[g] && (o->told || finding.obstacle == OBSTACLE_NONE))
+	if (finding.obstacle == info.local_obstacle && !over && finding.waits == o->said[g] &&
+	    (o->told || finding.obstacle == OBSTACLE_NONE))
 		return;
 	if (info.obstacle[o->host->self] == OBSTACLE_IN_USE)
 		return; /* worse than all others, and known to the core by itself (rule G30) */

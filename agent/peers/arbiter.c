@@ -36,9 +36,9 @@ struct arbiter {
 		uint64_t cookie; /* 0: answered, or none */
 		ha_time at;
 		uint64_t number; /* among the regular pings, from 1; 0: a repeated ping */
-	} questions[QUESTIONS]; /* a ring, by `asked` */
+	} questions[QUESTIONS];	 /* a ring, by `asked` */
 	ha_time ask_at, regular_at, resolve_at;
-	ha_time sent; /* the newest ping */
+	ha_time sent;	 /* the newest ping */
 	ha_time reached; /* when the newest question was sent that was answered */
 	uint64_t since_wall_us, rtt_us, asked, answered;
 	unsigned int misses;
@@ -61,6 +61,15 @@ struct arbiters {
 	ha_time told; /* of which question the core knows that it was answered */
 };
 
+/* Rule A22: no lease depends on an arbiter without a vote, so it is pinged less often. */
+static uint64_t timeout_us(const struct arbiters *a)
+{
+	const struct config *config = a->host->config;
+	uint64_t least = config_has_arbiter(config) ? 0 : ARBITER_NO_VOTE_TIMEOUT_US;
+
+	return config->timing.timeout_us > least ? config->timing.timeout_us : least;
+}
+
 /* ---- what is known of them ---- */
 
 static void change(struct arbiters *a, struct arbiter *arbiter, enum arbiter_state state)
@@ -73,8 +82,8 @@ static void change(struct arbiters *a, struct arbiter *arbiter, enum arbiter_sta
 		(void)snprintf(text, sizeof text, "%s%s", arbiter->address,
 			       arbiter->own ? " is an address of the node itself" : "");
 		host_say(a->host,
-			 state == ARBITER_SILENT ? EVENT_ARBITER_SILENT : EVENT_ARBITER_ANSWERS, 0,
-			 0, text);
+			 state == ARBITER_SILENT ? EVENT_ARBITER_SILENT : EVENT_ARBITER_ANSWERS,
+			 !config_has_arbiter(a->host->config), 0, text);
 	}
 	arbiter->state = state;
 	arbiter->missing = 0; /* an outage that is over does not count as loss */
@@ -87,6 +96,17 @@ static unsigned int loss_percent(const struct arbiter *arbiter)
 	uint64_t window = arbiter->missing >> 1 & ((UINT64_C(1) << LOSS_WINDOW) - 1);
 
 	return (unsigned int)__builtin_popcountll(window) * 100 / LOSS_WINDOW;
+}
+
+/* One arbiter is enough, so the best of those that answer counts. */
+static uint8_t least_loss_percent(const struct arbiters *a)
+{
+	unsigned int least = 100;
+
+	for (size_t i = 0; i < a->n; i++)
+		if (a->all[i].state == ARBITER_ANSWERS && loss_percent(&a->all[i]) < least)
+			least = loss_percent(&a->all[i]);
+	return (uint8_t)least;
 }
 
 bool arbiters_info(const struct arbiters *arbiters, size_t i, struct arbiter_info *ret)
@@ -158,7 +178,7 @@ static int on_packet(sd_event_source *source, int, uint32_t, void *userdata)
 		return 0;
 	a->told = newest;
 	a->host->post(a->host, &(struct core_event){.type = CORE_EVENT_ARBITER,
-						    .arbiter = {.asked = newest}});
+						    .arbiter = {newest, least_loss_percent(a)}});
 	a->host->turn(a->host);
 	return 0;
 }
@@ -222,7 +242,7 @@ static bool count(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	if (!ha_time_reached(arbiter->regular_at, now))
 		return false;
-	arbiter->regular_at = ha_time_add(now, a->host->config->timing.timeout_us / PER_TIMEOUT);
+	arbiter->regular_at = ha_time_add(now, timeout_us(a) / PER_TIMEOUT);
 	if (++arbiter->misses > SILENT_MISSES)
 		change(a, arbiter, ARBITER_SILENT);
 	arbiter->regular++;
@@ -233,12 +253,10 @@ static bool count(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 /* When to ask next, if there is no answer until then. */
 static ha_time ask_again_at(const struct arbiters *a, const struct arbiter *arbiter, ha_time now)
 {
-	uint64_t timeout_us = a->host->config->timing.timeout_us;
-
-	if (ha_time_since(now, arbiter->reached) > AGAIN_TIMEOUTS * timeout_us)
+	if (ha_time_since(now, arbiter->reached) > AGAIN_TIMEOUTS * timeout_us(a))
 		return arbiter->regular_at;
 	return ha_time_min(arbiter->regular_at,
-			   ha_time_add(now, timeout_us / AGAIN_PER_TIME + 2 * arbiter->rtt_us));
+			   ha_time_add(now, timeout_us(a) / AGAIN_PER_TIME + 2 * arbiter->rtt_us));
 }
 
 static void ask(struct arbiters *a, struct arbiter *arbiter, ha_time now)
@@ -295,7 +313,8 @@ void arbiters_reload(struct arbiters *a)
 	memcpy(old, a->all, sizeof old);
 	memset(a->all, 0, sizeof a->all);
 	a->n = 0;
-	for (char **address = config->arbiters; config_has_arbiter(config) && *address; address++) {
+	for (char **address = config->arbiters; config_pings_arbiter(config) && *address;
+	     address++) {
 		struct arbiter *arbiter = &a->all[a->n++];
 
 		(void)snprintf(arbiter->address, sizeof arbiter->address, "%s", *address);

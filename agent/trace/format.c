@@ -48,6 +48,7 @@ static void code_head(struct codec *c, struct core_config *config)
 	codec_u8(c, &config->n_volumes);
 	codec_u8(c, &config->takeover);
 	codec_bool(c, &config->arbiter);
+	codec_bool(c, &config->pings_arbiter);
 	codec_bool(c, &config->site);
 	codec_bool(c, &config->site_odd);
 	(void)count(c, config->n_nodes, NODES_MAX);
@@ -417,7 +418,7 @@ static const struct {
 	HAS(OBSTACLE, obstacle.group), HAS(OBSTACLE, obstacle.obstacle),
 	HAS(OBSTACLE, obstacle.unreached_us), HAS(OBSTACLE, obstacle.text),
 	HAS(FOUND, found.resource), HAS(FOUND, found.found), HAS(FOUND, found.text),
-	HAS(ARBITER, arbiter.asked),
+	HAS(ARBITER, arbiter.asked), HAS(ARBITER, arbiter.loss_percent),
 	HAS(ASKED, asked.operation), HAS(ASKED, asked.result), HAS(ASKED, asked.text),
 	HAS(DISK_ROWS, disk_rows.state),
 	HAS(DISK, disk.round), HAS(DISK, disk.result), HAS(DISK, disk.order.incarnation),

@@ -79,9 +79,10 @@ static const struct event_info rows[] = {
 	 "heartbeats on link {1link}, and is out of the cluster if it has no other link"},
 	{EVENT_PORT_FREE, EVENT_NOTICE, "port-free", {"port", "link"},
 	 "{origin} has UDP port {0} and sends heartbeats on link {1link} again{text}"},
-	{EVENT_ARBITER_SILENT, EVENT_WARNING, "arbiter-silent", {NULL},
-	 "{origin} gets no answer to a ping from the arbiter{named}. Groups keep running, but if "
-	 "one of the two nodes fails while no arbiter answers, all groups stop"},
+	{EVENT_ARBITER_SILENT, EVENT_WARNING, "arbiter-silent", {"1 if the arbiter has no vote"},
+	 "{origin} gets no answer to a ping from the arbiter{named}. {0?Groups keep running, but "
+	 "if one of the two nodes fails while no arbiter answers, all groups stop|If only other "
+	 "nodes reach an arbiter, groups move there}"},
 	{EVENT_ARBITER_ANSWERS, EVENT_NOTICE, "arbiter-answers", {NULL},
 	 "the arbiter{named} answers {origin} again"},
 	{EVENT_DISK_LOST, EVENT_WARNING, "disk-lost", {"time since it last answered"},
@@ -236,6 +237,12 @@ static const struct event_info rows[] = {
 	 "group|keeps the group running all the same|stops the group}{text}. If that machine is "
 	 "a node that runs the group, nothing is to be done. Otherwise remove the address from "
 	 "it"},
+	{EVENT_LEASE_STARVED, EVENT_WARNING, "lease-starved", {"round trip", "lease"},
+	 "{origin} cannot get a lease: its heartbeats take {0time} for a round trip, and a lease "
+	 "lasts {1time}{text}. Its groups go to other nodes. Check whether its network link is "
+	 "saturated"},
+	{EVENT_LEASE_STARVED_END, EVENT_NOTICE, "lease-starved-end", {NULL},
+	 "the heartbeats of {origin} are no longer delayed{text}. It can run groups again"},
 	/* ---- fencing and of the watchdog (docs/fencing.md) ---- */
 	{EVENT_FENCE_ORDERED, EVENT_WARNING, "fence-ordered",
 	 {"node that fences", "reason: 0 a group, 1 equal halves", "time since the last heartbeat",

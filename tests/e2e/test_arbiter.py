@@ -282,7 +282,9 @@ def test_pair_arbiter_unreachable(use_cluster):
 def test_pair_busy_gateway(use_cluster, detection, drops):
     """The gateway answers a third of the pings: status reports it, and the last node serves without
     a break. At 25 pings a second, random loss needs the longer detection time (rule A20)."""
-    c = use_cluster(Pair(detection).up())
+    c = Pair(detection)
+    c.extra = f'arbiter = "{GATEWAY}";'  # the short waits of Pair do not fit a timeout of 1 s
+    use_cluster(c.up())
     c.wait('all to be well', c.whole)
     rules = ' '.join(f'ip saddr {c.address(n, 0)} icmp type echo-request {drops} drop;'
                      for n in c.names)

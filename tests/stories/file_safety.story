@@ -176,7 +176,8 @@ define n1 is removed: change "links = '10.0.0.2';" to "removed = true;"
 define three nodes and an arbiter: a cluster of three; the cluster has "arbiter = '10.0.0.254';"
 
 story a removed node has a number, and nothing else
-	three nodes and an arbiter; problems().errors = 0; it is said "has no effect with 3"
+	three nodes and an arbiter; problems().errors = 0; not core(n2).arbiter
+	core(n2).pings_arbiter
 	n1 is removed
 	add the group a with FIP("ip"); a has "nodes = [ 'n1', 'n2' ];"
 	add a second group b with ""

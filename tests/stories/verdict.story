@@ -201,6 +201,30 @@ story an arbiter
 	it is UNPROTECTED with "g0 is not started: another machine answers for its floating IP \
 		(02:00:00:00:00:02)"
 
+define the arbiter is $reach for $nodes...
+	for n in $nodes: set $n.connectivity.arbiter=ARBITER_REACH_$reach
+
+story what the nodes report of the arbiter (A22)
+	for lost,text in n0,"answers n1 but not n0" n1,"answers n0 but not n1"
+		two nodes with an arbiter; the arbiter is GOOD for n0 n1; it is HEALTHY
+		the arbiter is LOST for $lost
+		it is UNPROTECTED with $text
+		the arbiter is UNSTABLE for $lost; it is DEGRADED with "lost the arbiter a moment ago"
+		set $lost.connectivity.loss_percent=60
+		it is DEGRADED with "loses 60 % of its pings to the arbiter, and may be unable"
+	the arbiter is LOST for n0 n1; it is UNPROTECTED with "the arbiter does not answer n0, n1"
+	five nodes; the arbiter is LOST for n3; it is HEALTHY # a witness serves no client
+	the arbiter is LOST for n2; the arbiter is GOOD for n0 n1
+	it is DEGRADED with "the arbiter answers n0, n1 but not n2"
+
+story heartbeats are too slow for a lease (L20, L21)
+	five nodes; set n2.delay_us=210ms
+	it is DEGRADED with "heartbeats between n0 and n2 take 210 ms for a round trip"
+	give n2 connectivity.starved=yes connectivity.delay_ms=440 lacks_lease=yes
+	it is DEGRADED with "n2 cannot get a lease and is given no groups: its heartbeats take 440 ms"
+	set n2.lacks_lease=no; it is DEGRADED with "node n2 lost its lease recently"
+	n4 is out as SILENT; set n2.lacks_lease=yes; it is UNPROTECTED with "cannot get a lease"
+
 define the disk is $state: set disk.state=DISK_STATE_$state
 define two nodes with a disk: two nodes; set disk.state=DISK_STATE_WORKS disk.problem=""
 

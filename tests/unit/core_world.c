@@ -45,7 +45,7 @@ static void post(struct world *w, uint8_t from)
 		if (to == from || w->cut[from][to] || w->lose[from][to])
 			continue;
 		struct datagram *d = pool_take(&datagrams, sizeof *d);
-		d->at = arrival(w, 1);
+		d->at = ha_time_add(arrival(w, 1), w->queue_us[from]);
 		d->from = from;
 		d->to = to;
 		d->vector = *v;
@@ -448,7 +448,9 @@ static void carry_out(struct world *w, uint8_t i, const struct core_action *a)
 		break;
 	case CORE_ACTION_MONITOR: /* has been */
 		break;
-	case CORE_ACTION_ASK:
+	case CORE_ACTION_ASK: /* never answered: a pair in this world cannot take over */
+		assert_true(w->config.arbiter);
+		break;
 	case CORE_ACTION_TYPE_COUNT_:
 		fail();
 	}

@@ -98,6 +98,8 @@ struct world {
 	uint64_t datagram_us; /* all share a line, which each takes for so long */
 	ha_time line_free;
 	uint64_t line_us;		  /* and which is so much longer */
+	uint64_t queue_us[N_MAX];	  /* delay of the vectors that a node sends */
+	uint8_t ping_loss[N_MAX];	  /* percent, of its pings to the arbiter */
 	size_t most_actions;		  /* of one step */
 	bool disk_slow[N_MAX];		  /* a write is not answered before finish_write() */
 	uint64_t unwritten[N_MAX];	  /* its generation; 0: none */

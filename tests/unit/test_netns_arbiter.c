@@ -124,7 +124,10 @@ ARBITER_TEST(answers)
 	arbiters_reload(f->arbiters);
 	assert_int_equal(info(f, 0).state, ARBITER_ANSWERS);
 	assert_false(arbiters_info(f->arbiters, 1, &(struct arbiter_info){.own = false}));
-	f->config.n_nodes = 3; /* a majority decides */
+	f->config.n_nodes = 3; /* a majority decides, and the pings only guide placement */
+	arbiters_reload(f->arbiters);
+	assert_int_equal(info(f, 0).state, ARBITER_ANSWERS);
+	f->config.arbiters = NULL;
 	arbiters_reload(f->arbiters);
 	assert_int_equal(arbiters_deadline(f->arbiters).us, HA_TIME_NEVER.us);
 }

@@ -75,6 +75,8 @@ static void read_servers(struct reader *r, const json_t *status)
 			r->seed->up |= node_bit(n);
 		if (meaning(offline, field_string(server, "mode")))
 			r->seed->offline |= node_bit(n);
+		if (field_is(server, "arbiter", "lost"))
+			r->seed->arbiter_lost |= node_bit(n);
 	}
 }
 

@@ -61,7 +61,8 @@ struct simulate_answer {
 	 * from time 0 to the moment when it was online again; UINT64_MAX: it is not. 0: never away
 	 */
 	uint64_t outage_us[GROUPS_MAX];
-	node_mask up; /* at the end */
+	bool unreachable[GROUPS_MAX]; /* online on `after`, but clients cannot reach that node */
+	node_mask up;		      /* at the end */
 };
 
 /* -EINVAL: the configuration does not fit the core. The lines are the caller's. */

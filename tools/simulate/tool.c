@@ -234,8 +234,15 @@ static const char *foresee(const struct play *p, uint16_t group, char text[FUTUR
 	size_t n;
 
 	*text = '\0';
-	if (before == after && (before == NODE_NONE || p->answer.outage_us[group] == 0))
+	if (before == after && (before == NODE_NONE || p->answer.outage_us[group] == 0 ||
+				p->answer.unreachable[group]))
 		return text;
+	if (p->answer.unreachable[group]) {
+		(void)snprintf(text, FUTURE_SIZE,
+			       "group %s will start on %s, where clients cannot reach it", name,
+			       node_name(p, after));
+		return text;
+	}
 	if (after == NODE_NONE) {
 		foresee_end(p, group, text);
 		return text;
@@ -304,13 +311,14 @@ static void print_json(const struct play *p, const char *budget)
 	for (uint16_t g = 0; g < p->config->n_groups; g++)
 		(void)json_array_append_new(
 			groups,
-			json_pack("{s:s,s:s?,s:s?,s:o,s:s}", "name", p->config->groups[g].name,
+			json_pack("{s:s,s:s?,s:s?,s:o,s:s,s:o*}", "name", p->config->groups[g].name,
 				  "before", names_node(p->config, a->before[g]), "after",
 				  names_node(p->config, a->after[g]), "outage_us",
 				  a->outage_us[g] == UINT64_MAX
 					  ? json_null()
 					  : json_integer((json_int_t)a->outage_us[g]),
-				  "text", foresee(p, g, future)));
+				  "text", foresee(p, g, future), "unreachable",
+				  a->unreachable[g] ? json_true() : NULL));
 	root = need(json_pack("{s:i,s:o,s:o,s:b,s:I,s:s}", "schema", 1, "decisions", decisions,
 			      "groups", groups, "quiet", a->quiet, "end_us", (json_int_t)a->end_us,
 			      "budget", budget));

@@ -36,6 +36,7 @@ struct world {
 	ha_time now, zero;
 	ha_time met; /* all that are up hear each other by then */
 	bool begun;  /* time 0 has passed */
+	node_mask arbiter_lost;
 	uint64_t last_event_us;
 	TAILQ_HEAD(entries, entry) entries; /* by time; at the same time in their order */
 	size_t lines_room;
@@ -106,12 +107,13 @@ static bool hears(const struct world *w, uint8_t node, uint8_t from)
 
 /* ---- what the drivers would do ---- */
 
-/* Arbiters answer whoever is not cut off from everything. */
+/* The arbiter answers the nodes that reach it now, unless the question cuts them off. */
 static void ask_arbiter(struct world *w, uint8_t node)
 {
 	const struct core_event event = {.type = CORE_EVENT_ARBITER, .arbiter.asked = w->now};
 
-	if (config_has_arbiter(w->config) && ha_time_reached(w->met, w->now) &&
+	if (config_pings_arbiter(w->config) && ha_time_reached(w->met, w->now) &&
+	    !node_mask_has(w->arbiter_lost, node) &&
 	    !(w->begun && node_mask_has(w->question->cut_off, node)))
 		(void)later(w, node, &event, w->question->times.network_us);
 }
@@ -423,6 +425,22 @@ static void watch_groups(struct world *w)
 	}
 }
 
+/* Rules G16, A24: a group may end up on a node that clients cannot reach, for lack of another. */
+static void find_unreachable(struct world *w)
+{
+	struct simulate_answer *a = w->answer;
+	struct core_group_info info;
+
+	for (uint16_t g = 0; g < w->config->n_groups; g++) {
+		if (a->after[g] == NODE_NONE || !w->nodes[a->after[g]].core)
+			continue;
+		core_group_info(w->nodes[a->after[g]].core, g, w->now, &info);
+		a->unreachable[g] = info.obstacle[a->after[g]] == OBSTACLE_LINK;
+		if (a->unreachable[g])
+			a->outage_us[g] = UINT64_MAX;
+	}
+}
+
 /* Any node takes it, and hands it on. */
 static void give_orders(struct world *w)
 {
@@ -539,6 +557,7 @@ int simulate_run(const struct config *config, const struct core_seed *seed,
 	*w = (struct world){.config = config,
 			    .question = question,
 			    .answer = ret,
+			    .arbiter_lost = seed->arbiter_lost,
 			    .now = {USEC_PER_SEC * 3600},
 			    .actions = need(calloc(1, sizeof *w->actions)),
 			    .durable = need(calloc(1, sizeof *w->durable))};
@@ -552,6 +571,7 @@ int simulate_run(const struct config *config, const struct core_seed *seed,
 		run_until(w, ha_time_add(w->now, SETTLE_BEATS * config->timing.interval_us));
 		begin(w);
 		play(w);
+		find_unreachable(w);
 		for (uint8_t n = 0; n < config->n_nodes; n++)
 			ret->up |= w->nodes[n].core ? node_bit(n) : 0;
 	}

@@ -1,0 +1,140 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""What each node can reach: the ping rate, dead switch ports and full queues.
+
+Rules A20 to A24 and L21 of docs/protocol.md. tests/stories/connectivity.story checks the times.
+"""
+import json
+import time
+
+import pytest
+
+from lib import Cluster, check, never_two, sh
+from test_arbiter import GATEWAY, Pair
+
+pytestmark = [pytest.mark.netns, pytest.mark.root]
+
+FLOOD = '''
+import socket, time
+s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+start = time.monotonic()
+for i in range(10 ** 6):  # 1.5 Mbit/s
+    s.sendto(bytes(1400), ('10.90.0.254', 9))
+    time.sleep(max(0, start + i / 130 - time.monotonic()))
+'''
+
+
+def with_heartbeat_network(cluster):
+    """Clients and the gateway are on link 0, and heartbeats use only link 1."""
+    cluster.links, cluster.heartbeat = 2, [1]
+    return cluster
+
+
+def forward(c, node, forwards):
+    """The public port of the node keeps its carrier in either case."""
+    sh('bridge', '-n', c.ns('sw'), 'link', 'set', 'dev', f'p{node}-0', 'state',
+       '3' if forwards else '0')
+
+
+def wait_reason(c, node, text):
+    def reported():
+        verdict = (c.status(node) or {}).get('verdict', {})
+        return any(text in reason for reason in verdict.get('reasons', [])) and verdict['level']
+    level = c.wait(f'{node} to report "{text}"', reported)
+    check(level != 'healthy', f'{node} is healthy although {text}')
+
+
+def wait_healthy(c):
+    c.wait('all nodes to be healthy', lambda: all(
+        (c.status(n) or {}).get('verdict', {}).get('level') == 'healthy' for n in c.names))
+
+
+def wait_answered(c, watch, nodes):
+    c.wait(f'one of {nodes} to answer the client', lambda: any(
+        watch.answering(watch.now() - 200000, watch.now()) == [n] for n in nodes))
+
+
+def test_pair_port_forwards_nothing(use_cluster):
+    c = use_cluster(with_heartbeat_network(Pair('240ms')).up())
+    c.wait('both groups to run', lambda: c.whole() == {'web': 'n1', 'db': 'n2'})
+    watch = c.watch_anew()
+    since = watch.now()
+
+    forward(c, 'n2', False)
+    c.wait('db to move', lambda: c.whole() == {'web': 'n1', 'db': 'n1'})
+    for node in c.names:
+        wait_reason(c, node, 'the arbiter answers n1 but not n2')
+    refused = c.cli('n1', 'may', 'reboot', 'n1', '--take', check=False)
+    check(refused.returncode == 1 and 'group web' in refused.stdout, f'may reboot: {refused}')
+    for way in ('move', 'server'):
+        drill = c.cli('n2', 'drill', 'web', '--by', way, '--force', '--yes', check=False)
+        check(drill.returncode == 1 and 'The drill failed' in drill.stdout, f'drill: {drill}')
+    for fault in ('--down', '--leave'):
+        future = json.loads(c.cli('n2', 'simulate', fault, 'n1', '--json', check=False).stdout)
+        check(all(g['outage_us'] is None for g in future['groups']), f'{fault}: {future}')
+    check(not [e for e in c.events('n1', 'group-stopping') if e['origin'] == 'n1'],
+          'n1 has stopped a group')
+
+    forward(c, 'n2', True)
+    wait_healthy(c)
+    forward(c, 'n1', False)
+    wait_answered(c, watch, ['n2'])
+    never_two(watch, since, watch.now())
+    story = c.cli('n2', 'explain', 'web').stdout
+    check('the arbiter answers another node' in story, story)
+
+
+@pytest.mark.slow
+def test_pair_gateway_fails_and_limits_pings(use_cluster):
+    """A silent gateway moves nothing, and gets no more than 25 pings a second from a node."""
+    c = use_cluster(with_heartbeat_network(Pair('240ms')).up())
+    c.wait('both groups to run', lambda: c.whole() == {'web': 'n1', 'db': 'n2'})
+    start = time.monotonic()
+    c.run_in('g', 'nft', 'table ip mute { chain input { type filter hook input priority 0; '
+             f'ip saddr {c.address("n1", 0)} icmp type echo-request counter; '
+             'icmp type echo-request drop; }; }')
+    for node in c.names:
+        wait_reason(c, node, f'arbiter {GATEWAY} does not answer')
+    rules = c.run_in('g', 'nft', 'list', 'table', 'ip', 'mute').stdout.split()
+    pings, seconds = int(rules[rules.index('packets') + 1]), time.monotonic() - start
+    check(0 < pings <= 25 * seconds + 2, f'{pings} pings in {seconds:.2f} s')
+    c.run_in('g', 'nft', 'delete', 'table', 'ip', 'mute')
+    wait_healthy(c)
+    check(not c.events('n1', 'group-stopping'), 'a group has moved')
+
+
+@pytest.mark.slow
+def test_three_nodes_port_forwards_nothing(use_cluster):
+    c = use_cluster(with_heartbeat_network(Cluster(extra='arbiter = "10.90.0.254";')).up())
+    owner = c.wait_stable()
+    watch = c.start_watch()
+    others = [n for n in c.names if n != owner]
+    forward(c, owner, False)
+    wait_answered(c, watch, others)
+    for node in c.names:
+        wait_reason(c, node, f'but not {owner}')
+    forward(c, owner, True)
+    wait_healthy(c)
+
+
+@pytest.mark.parametrize('make', [Cluster, pytest.param(Pair, marks=pytest.mark.slow)],
+                         ids=['three-nodes', 'pair'])
+def test_full_queue(use_cluster, make):
+    """The owner is heard throughout, but every grant arrives after it has expired."""
+    c = use_cluster(make(detection='240ms').up())
+    owner = c.wait_stable()
+    watch = c.start_watch()
+    wait_answered(c, watch, [owner])
+    since = watch.now()
+    c.run_in(owner, 'tc', 'qdisc', 'add', 'dev', 'eth0', 'root', 'tbf', 'rate', '1mbit', 'burst',
+             '5k', 'latency', '400ms')
+    flood = c.spawn(owner, ['/usr/bin/python3', '-c', FLOOD], 'flood.log')
+    wait_answered(c, watch, [n for n in c.names if n != owner])
+    for node in c.names:
+        wait_reason(c, node, f'node {owner} cannot get a lease and is given no groups: its '
+                    'heartbeats take')
+    heir = c.wait_owner([n for n in c.names if n != owner])
+    refused = c.cli(heir, 'may', 'reboot', check=False)
+    check(refused.returncode == 1, f'may reboot: {refused}')
+    flood.terminate()
+    c.wait('the end of the delay', lambda: c.events(owner, 'lease-starved-end'))
+    never_two(watch, since, watch.now())
