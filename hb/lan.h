@@ -48,6 +48,8 @@ struct lan_path {
 	struct hb_link_stats stats;
 	/* The kernel path: stamps of the newest probe sent, and of the newest one answered. */
 	ha_time probed, answered;
+	struct probe_loss loss;
+	uint64_t answering_incarnation; /* of the peer, when its kernel last answered */
 	struct probe_answer answer; /* newest; to be handed out if `answers` of the peer says so */
 };
 

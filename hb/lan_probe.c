@@ -23,6 +23,7 @@ void hb_lan_add_probe(struct hb_lan *lan, uint8_t peer, const struct probe *prob
 		    !ha_time_before(path->probed, probe->stamp))
 			continue;
 		path->probed = probe->stamp;
+		probe_loss_sent(&path->loss);
 		hb_probe_encode(&route, probe, &lan->probe_keys, link->probe[peer]);
 		link->probing |= node_bit(peer);
 	}
@@ -52,6 +53,8 @@ enum hb_refusal lan_take_answer(struct hb_lan *lan, uint8_t node, const struct l
 	    ha_time_since(a->now, a->at) > lan->timeout_us)
 		return HB_REFUSED_STALE;
 	path->stats.answers++;
+	path->loss.pending = false;
+	path->answering_incarnation = lan->peer[node].newest.incarnation;
 	path->answer = answer;
 	lan->peer[node].answers |= (uint8_t)(1U << a->link);
 	return HB_OK;

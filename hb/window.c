@@ -3,6 +3,9 @@
 
 #include <string.h>
 
+#define MISSES_OF_EIGHT	   5
+#define ANSWERS_TO_RECOVER 4
+
 static bool part_seen(const struct sending *s, uint16_t part)
 {
 	return s->parts[part / 64] >> part % 64 & 1;
@@ -97,6 +100,17 @@ enum sending_order blob_window_take(struct blob_window *w, const struct datagram
 		return SENDING_SEEN;
 	w->seen |= (uint64_t)1 << age;
 	return SENDING_NEW;
+}
+
+/* Only consecutive answers end the state: a link that loses 90 % still delivers single ones. */
+void probe_loss_sent(struct probe_loss *loss)
+{
+	loss->missed = (uint8_t)(loss->missed << 1 | loss->pending);
+	loss->pending = true;
+	if (!(loss->missed & ((1U << ANSWERS_TO_RECOVER) - 1)))
+		loss->lossy = false;
+	else if (__builtin_popcount(loss->missed) >= MISSES_OF_EIGHT)
+		loss->lossy = true;
 }
 
 void rtt_take(struct rtt *rtt, const struct peer_entry *entry, ha_time arrival)

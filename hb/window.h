@@ -56,6 +56,16 @@ struct blob_window {
 
 enum sending_order blob_window_take(struct blob_window *w, const struct datagram_id *id);
 
+/* Whether a link loses most of the probes to a peer's kernel, in either direction (rule D10). */
+struct probe_loss {
+	uint8_t missed; /* bit i: the probe sent i + 1 before the newest one got no answer */
+	bool pending;	/* the newest probe has no answer yet */
+	bool lossy;
+};
+
+/* Notes that a probe is sent. The previous one counts as missed if `pending` is still set. */
+void probe_loss_sent(struct probe_loss *loss);
+
 /* Round-trip times, the newest 128. */
 #define RTT_SAMPLES 128
 

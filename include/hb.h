@@ -232,6 +232,7 @@ struct hb_link_stats {
 	ha_time closed_at;
 	bool firewall; /* with `closed_at`: a firewall forbids them; else nobody listens */
 	uint32_t rtt_us_p50, rtt_us_p99, rtt_us_max; /* of the newest 128 samples; 0: none */
+	bool lossy;				     /* most recent probes went unanswered (D10) */
 	bool open;				     /* our socket of this link exists */
 	int error;				     /* if not `open`: why, a negative errno */
 };

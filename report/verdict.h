@@ -37,6 +37,7 @@ struct verdict_node {
 	uint8_t state; /* enum peer_state; of self: PEER_MEMBER */
 	/* by member: the configured links between the two that do not work, or one way only */
 	uint8_t links_down[NODES_MAX];
+	uint8_t links_lossy; /* a bit for each link from this node to it that loses most probes */
 	/* why it is no member, as far as can be told; anybody can forge those before `reached` */
 	uint8_t refused;			/* enum hb_refusal, of its heartbeats that arrive */
 	char strange_address[INET6_ADDRSTRLEN]; /* HB_REFUSED_ADDRESS: from there */

@@ -680,10 +680,29 @@ static void check_link(const struct verdict_facts *f, uint8_t link, struct verdi
 	}
 }
 
+/* A few heartbeats keep a link up that is useless to clients, and may fail at any time (D10). */
+static void check_lossy_link(const struct verdict_facts *f, uint8_t link, struct verdict *v)
+{
+	char names[VERDICT_NAMES_SIZE];
+	node_mask peers = 0;
+
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (f->nodes[n].member && f->nodes[n].links_lossy & 1U << link)
+			peers |= node_bit(n);
+	peers &= ~lost_to(f, f->self, link);
+	if (peers)
+		verdict_worse(v, VERDICT_DEGRADED,
+			      "link %u between %s and %s loses most packets. Check the cables, the "
+			      "switch ports and their load",
+			      link + 1U, f->nodes[f->self].name, verdict_names(f, peers, names));
+}
+
 void verdict_check_nodes(const struct verdict_facts *f, struct verdict *v)
 {
 	for (uint8_t n = 0; n < f->n_nodes; n++)
 		check_node(f, n, v);
-	for (uint8_t link = 0; link < LINKS_MAX; link++)
+	for (uint8_t link = 0; link < LINKS_MAX; link++) {
 		check_link(f, link, v);
+		check_lossy_link(f, link, v);
+	}
 }

@@ -109,6 +109,8 @@ story links
 	it is DEGRADED with "link 1 between n0 and n1 is down"
 	five nodes; link 2 between n3 and n4 is down
 	it is DEGRADED with "link 2 between n3 and n4 is down"
+	five nodes; set n3.links_lossy=2 n4.links_lossy=2
+	it is DEGRADED with "link 2 between n0 and n3, n4 loses most packets"
 	five nodes; for n in n0 n1 n3 n4: link 2 between n2 and $n is down
 	it is DEGRADED with "link 2 between n2 and n0, n1, n3, n4 is down"
 

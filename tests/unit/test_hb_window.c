@@ -148,3 +148,27 @@ TEST(rtt)
 	assert_int_equal(stats.rtt_us_p50, 1873 + 63);
 	assert_int_equal(stats.rtt_us_p99, 1873 + 125);
 }
+
+/* Sends a probe for each character, which is answered if that is a '+', and one to settle them. */
+static bool is_lossy_after(const char *outcomes)
+{
+	struct probe_loss loss = {0};
+
+	for (; *outcomes; outcomes++) {
+		probe_loss_sent(&loss);
+		loss.pending = *outcomes != '+';
+	}
+	probe_loss_sent(&loss);
+	return loss.lossy;
+}
+
+TEST(probe_loss)
+{
+	assert_false(is_lossy_after(""));
+	assert_false(is_lossy_after("++++----"));
+	assert_false(is_lossy_after("+-+-+-+-+-+-"));
+	assert_true(is_lossy_after("+++--+---"));
+	assert_true(is_lossy_after("--------+++-+++-+++"));
+	assert_false(is_lossy_after("--------++++"));
+	assert_false(is_lossy_after("--------++++-"));
+}
