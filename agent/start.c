@@ -483,6 +483,7 @@ static void give_host(struct agent *agent)
 	agent->obstacles.kernel = agent->obstacles.conflicts.kernel = &agent->kernel;
 	agent->watchdog.host = agent->power.host = agent->records.host = host;
 	agent->power.watchdog = &agent->watchdog;
+	agent->obstacles.watchdog_error = agent->watchdog.error;
 }
 
 int agent_new(const struct agent_options *options, struct agent **ret)

@@ -181,6 +181,13 @@ int watchdog_feed(struct watchdog *watchdog)
 	return watchdog->io->ioctl(watchdog->fd, WDIOC_KEEPALIVE, &unused) < 0 ? -errno : 0;
 }
 
+int watchdog_time_left(const struct watchdog *watchdog)
+{
+	int left_s = 0;
+
+	return watchdog->io->ioctl(watchdog->fd, WDIOC_GETTIMELEFT, &left_s) < 0 ? -errno : left_s;
+}
+
 /* Somebody else may keep it open: it is told to stop besides what its closing does. */
 void watchdog_close(struct watchdog *watchdog)
 {

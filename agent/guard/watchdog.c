@@ -188,6 +188,8 @@ static void say_news(struct own_watchdog *own, enum guard_news news)
 {
 	const struct guard *g = own->guard;
 
+	if (news != GUARD_SAME)
+		(void)snprintf(own->error, sizeof own->error, "%s", g->armed ? g->error : "");
 	switch (news) {
 	case GUARD_SILENT:
 		host_say(own->host, EVENT_WATCHDOG_SILENT, guard_left_us(g, clock_boot()), 0, "");

@@ -17,9 +17,9 @@
 /* The agent's own. */
 struct own_watchdog {
 	struct host *host;
-	struct notify *notify; /* the service manager keeps the device for the next agent */
-	struct guard *guard;   /* NULL: none is open */
-	char error[EVENT_TEXT_SIZE];
+	struct notify *notify;	     /* the service manager keeps the device for the next agent */
+	struct guard *guard;	     /* NULL: none is open */
+	char error[EVENT_TEXT_SIZE]; /* why it may not reset this node in time; "" if it will */
 };
 
 struct watchdog_status {

@@ -9,6 +9,8 @@
 #include <unistd.h>
 
 #define SHORTEST_MAX_S 8 /* a device that takes no less keeps the time that it has */
+/* One late reading proves nothing: an emulated device stops while its virtual machine is paused. */
+#define LATE_READINGS_MAX 3
 
 static uint64_t timeout_us(const struct guard *g)
 {
@@ -89,14 +91,32 @@ static void fed_too_late(struct guard *g, uint64_t left_us)
 		fed(g, g->clock());
 }
 
+/*
+ * A driver may accept a timeout that its hardware does not apply, or its timer may not run. If the
+ * device shows its countdown, that is compared with our clock before each feeding (rule W6).
+ */
+static void check_countdown(struct guard *g)
+{
+	/* The count is rounded up, and some devices count a long timeout in minutes. */
+	uint64_t unit_us = (g->device.timeout_s < 60 ? 1 : 60) * USEC_PER_SEC;
+	uint64_t most_us = guard_left_us(g, g->clock()) + unit_us;
+	int left_s = watchdog_time_left(&g->device);
+
+	if (left_s < 0 || (unsigned int)left_s <= most_us / USEC_PER_SEC)
+		g->late_readings = 0;
+	else if (g->late_readings < LATE_READINGS_MAX)
+		g->late_readings++;
+}
+
 static enum guard_news say_failure(struct guard *g, int r)
 {
 	bool said = g->failure < 0;
 
 	g->failure = r;
 	(void)snprintf(g->error, sizeof g->error,
-		       r == -ERANGE ? "the device takes %u s and more: too long"
-				    : "the device does not respond within %u s: %s",
+		       r == -ERANGE  ? "the device takes %u s and more: too long"
+		       : r == -ETIME ? "the device does not count down from its timeout of %u s"
+				     : "the device does not respond within %u s: %s",
 		       g->device.timeout_s, strerror(-r));
 	return said ? GUARD_SAME : GUARD_FAILING;
 }
@@ -108,6 +128,7 @@ static enum guard_news feed_now(struct guard *g, const struct guard_look *look)
 	ha_time after;
 	int r;
 
+	check_countdown(g);
 	r = feed(g);
 	after = g->clock();
 	left_us = guard_left_us(g, after);
@@ -121,6 +142,8 @@ static enum guard_news feed_now(struct guard *g, const struct guard_look *look)
 		fed(g, after);
 	else
 		g->next = ha_time_add(after, timeout_us(g) / 8);
+	if (r >= 0 && g->late_readings == LATE_READINGS_MAX)
+		r = -ETIME;
 	if (r < 0)
 		return say_failure(g, r);
 	g->failure = 0;

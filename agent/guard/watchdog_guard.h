@@ -39,7 +39,8 @@ struct guard {
 	bool unwanted;
 	unsigned int timeout_s, most_s; /* wanted */
 	ha_time fed, next;
-	int failure; /* of the last feeding: -errno */
+	int failure;		    /* of the last feeding: -errno */
+	unsigned int late_readings; /* consecutive readings of a countdown that is too slow (W6) */
 	char error[WATCHDOG_WHY];
 };
 

@@ -191,6 +191,18 @@ static void note_wait(const struct obstacles *o, uint16_t i, struct finding *fin
 	note(finding, OBSTACLE_MISSING, text);
 }
 
+/* The other nodes take over on the assumption that the watchdog has reset this node (rule W6). */
+static void note_watchdog(const struct obstacles *o, uint16_t g, struct finding *finding)
+{
+	char text[2 * EVENT_TEXT_SIZE];
+
+	if (!o->watchdog_error || !*o->watchdog_error ||
+	    !config_group_needs_watchdog(o->host->config, g))
+		return;
+	(void)snprintf(text, sizeof text, "its watchdog fails: %s", o->watchdog_error);
+	note(finding, OBSTACLE_LEASE, text);
+}
+
 static void look_at_group(struct obstacles *o, uint16_t g, ha_time now)
 {
 	bool listed = may_run_here(o->host, &o->host->config->groups[g]);
@@ -225,6 +237,8 @@ static void look_at_group(struct obstacles *o, uint16_t g, ha_time now)
 			finding.waits = crc32c(0, finding.text, strlen(finding.text));
 		}
 	}
+	if (listed)
+		note_watchdog(o, g, &finding);
 	bool over = finding.obstacle == OBSTACLE_NONE && !finding.lost_us && finding.gone_us;
 	if (finding.obstacle == info.local_obstacle && !over && finding.waits == o->said[g] &&
 	    (o->told || finding.obstacle == OBSTACLE_NONE))

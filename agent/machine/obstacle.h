@@ -22,6 +22,7 @@ struct obstacles {
 	struct host *host;
 	struct net *net;
 	const struct kernel_path *kernel;
+	const char *watchdog_error; /* why the watchdog cannot be trusted; "" if it can */
 	struct missing missing;
 	struct conflicts conflicts;
 	bool told;			   /* ours, since groups have their present numbers */

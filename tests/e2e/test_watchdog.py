@@ -225,6 +225,19 @@ def test_watchdog_final(use_cluster):
     report(f'reset {late:.0f} ms after it was last fed')
 
 
+@pytest.mark.slow
+def test_watchdog_ignores_timeout(use_cluster):
+    """The device reports the timeout that was set, but its countdown shows another one (W6)."""
+    c = use_cluster(Watched(options=['countdown=60'], seconds=2))
+    c.up()
+    reason = ('group g is not protected if holdfastd hangs on n1: its watchdog fails: '
+              'the device does not count down')
+    for node in ('n1', 'n3'):
+        c.wait(f'{node} to report it', lambda node=node: reason in str(c.status(node)))
+        check(c.status(node)['verdict']['level'] != 'healthy', f'{node} says healthy')
+    c.wait('the group to run all the same', lambda: c.running('svc'))
+
+
 def inherit(c, node):
     """Starts the agent with the open device, as one that executes itself again does."""
     fd = os.open(c.devices[node].path, os.O_RDWR)

@@ -5,7 +5,9 @@
  * kernel's watchdog core does: one opener, it counts from then on, a close without 'V' feeds it and
  * lets it tick, `reset` when it was not fed in time (and from then on nothing more).
  *
- *	watchdog_device DIRECTORY [nowayout] [step=SECONDS] [most=SECONDS]
+ *	watchdog_device DIRECTORY [nowayout] [step=SECONDS] [most=SECONDS] [countdown=SECONDS]
+ *
+ * With `countdown`, WDIOC_GETTIMELEFT always returns that number.
  *
  * It mounts itself there, and writes a line for what happens: the time in microseconds of
  * CLOCK_MONOTONIC, what, and a number. It ends when its standard input does.
@@ -32,7 +34,7 @@
 
 static int fuse = -1;
 static bool nowayout, opened, counts, released;
-static int step_s = 1, most_s = 65535, timeout_s = 60;
+static int step_s = 1, most_s = 65535, timeout_s = 60, countdown_s;
 static uint64_t fed_us;
 
 static uint64_t now_us(void)
@@ -149,6 +151,10 @@ static void control(const struct fuse_in_header *in, const struct fuse_ioctl_in 
 	case WDIOC_GETTIMEOUT:
 		a.u.value = timeout_s;
 		break;
+	case WDIOC_GETTIMELEFT:
+		a.u.value = countdown_s;
+		answer(in->unique, countdown_s ? 0 : EOPNOTSUPP, &a, n);
+		return;
 	case WDIOC_KEEPALIVE:
 		feed("feed", 0);
 		break;
@@ -256,6 +262,8 @@ int main(int argc, char **argv)
 			step_s = atoi(argv[i] + 5);
 		if (strncmp(argv[i], "most=", 5) == 0)
 			most_s = atoi(argv[i] + 5);
+		if (strncmp(argv[i], "countdown=", 10) == 0)
+			countdown_s = atoi(argv[i] + 10);
 	}
 	fuse = open("/dev/fuse", O_RDWR | O_CLOEXEC);
 	snprintf(options, sizeof options, "fd=%d,rootmode=40000,user_id=0,group_id=0", fuse);

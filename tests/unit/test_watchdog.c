@@ -26,6 +26,8 @@ struct device {
 	int least_s, most_s, step_s; /* times that it takes; 0: any */
 	int open_error, set_error, feed_error;
 	uint64_t feed_takes_us; /* this process is not run between the clock and the feeding */
+	bool shows_countdown, stuck;
+	int hardware_s; /* the timeout that it really applies; 0: the one that it reports */
 	/* what it does */
 	bool counts;
 	int timeout_s, pretimeout_s;
@@ -80,6 +82,16 @@ static int set_time(int want_s)
 	return 0;
 }
 
+static int time_left(void *argument)
+{
+	int left_s = device.hardware_s ?: device.timeout_s;
+
+	if (!device.stuck)
+		left_s -= (int)((now.us - device.fed_us) / SECOND);
+	memcpy(argument, &left_s, sizeof left_s);
+	return fails(device.shows_countdown ? 0 : EOPNOTSUPP);
+}
+
 static int fake_ioctl(int fd, unsigned long request, void *argument)
 {
 	struct watchdog_info info = {.options = WDIOF_MAGICCLOSE, .identity = "a test's"};
@@ -94,6 +106,8 @@ static int fake_ioctl(int fd, unsigned long request, void *argument)
 		memcpy(argument, &device.timeout_s, sizeof device.timeout_s);
 	} else if (request == WDIOC_SETTIMEOUT) {
 		return set_time(value);
+	} else if (request == WDIOC_GETTIMELEFT) {
+		return time_left(argument);
 	} else if (request == WDIOC_SETPRETIMEOUT) {
 		device.pretimeout_s = value;
 	} else if (request == WDIOC_KEEPALIVE) {
@@ -189,6 +203,43 @@ static enum guard_news serve(struct guard *g, bool progress, bool quiet, uint64_
 static void pass(uint64_t us)
 {
 	now = ha_time_add(now, us);
+}
+
+static enum guard_news serve_next(struct guard *g)
+{
+	now = guard_deadline(g);
+	return serve(g, true, false, now.us + MINUTE);
+}
+
+static void expect_failure_at_third_feeding(struct guard *g)
+{
+	unsigned int fed = device.fed;
+
+	assert_int_equal(serve_next(g), GUARD_SAME);
+	assert_int_equal(serve_next(g), GUARD_SAME);
+	assert_int_equal(serve_next(g), GUARD_FAILING);
+	assert_string_equal(g->error, "the device does not count down from its timeout of 5 s");
+	assert_int_equal(serve_next(g), GUARD_SAME);
+	assert_int_equal(device.fed, fed + 4);
+}
+
+/* W6: the device's own countdown shows an ignored timeout, and a timer that does not run. */
+TEST(countdown, setup)
+{
+	struct guard g;
+
+	device.shows_countdown = true;
+	open_guard(&g, 5);
+	for (int i = 0; i < 10; i++) {
+		device.stuck = i % 3 != 0; /* as while a virtual machine is paused */
+		assert_int_equal(serve_next(&g), GUARD_SAME);
+	}
+	device.hardware_s = 30;
+	expect_failure_at_third_feeding(&g);
+	device.hardware_s = 0;
+	assert_int_equal(serve_next(&g), GUARD_WORKS);
+	device.stuck = true;
+	expect_failure_at_third_feeding(&g);
 }
 
 /* W2: by progress and a lease, a quarter of its time apart. */
