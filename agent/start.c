@@ -251,6 +251,7 @@ static int start_api(struct agent *agent)
 		.kernel = &agent->kernel,
 		.obstacles = &agent->obstacles,
 		.watchdog = &agent->watchdog,
+		.resources = agent->resources,
 		.warnings = &agent->warnings,
 	};
 	return ctl_start(&agent->api);

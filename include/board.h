@@ -185,6 +185,7 @@ struct board {
 	struct etcd_reply etcd;
 	uint32_t failovers[GROUPS_MAX];	      /* that this agent has heard of */
 	ha_time found_at[RESOURCES_MAX];      /* by its own check, running; ZERO: never */
+	bool blind_monitors[RESOURCES_MAX];   /* see resources_monitor_is_blind() */
 	int64_t database_behind[VOLUMES_MAX]; /* bytes; -1: not known */
 	struct obstacle_word obstacles[OBSTACLE_WORDS_MAX];
 	struct volume_trouble troubles[TROUBLES_MAX];

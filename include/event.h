@@ -157,6 +157,7 @@ enum event_id {
 	EVENT_INSTANCE_STARTED = 442, /* of a resource that runs on all nodes (rule G40) */
 	EVENT_INSTANCE_STOPPED = 443,
 	EVENT_INSTANCE_FAILED = 444, /* it did not start or stop, or has ended by itself: why */
+	EVENT_MONITOR_BLIND = 449,   /* a resource agent says "running" after a successful stop */
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
 	EVENT_REQUEST_ANSWERED = 501,

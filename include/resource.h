@@ -145,6 +145,8 @@ struct resource_type {
 	enum resource_found (*judge)(const struct proc_end *end);
 	/* No driver hears of its end: it is watched by asking, see resource_watcher(). */
 	bool asked;
+	/* look() runs a third-party program, which may say "running" in any state (rule G22a). */
+	bool untrusted_look;
 	/* The resource runs as long as a process does that its start has left, if one was left.
 	 * NULL: other things show it. */
 	bool (*by_processes)(const struct resource_config *resource);
@@ -299,6 +301,8 @@ uint8_t resource_result_of(const struct proc_end *end);
 /* Does this resource run? When an agent starts (rules K16, G22), and when something has happened to
  * it. CORE_EVENT_FOUND follows, and RESOURCE_LOST if it does not. */
 void resources_look(struct resources *resources, uint16_t index);
+/* Whether the resource's own monitor said "running" right after a successful stop (rule G22a). */
+bool resources_monitor_is_blind(const struct resources *resources, uint16_t index);
 void resources_dispatch(struct resources *resources);
 /* Rules G40 to G47, when something has changed or a second is over: starts and stops the instances
  * of this node. */

@@ -181,6 +181,8 @@ static void collect_resources(const struct question *q)
 
 		bit = i > 0 && resource[-1].group == resource->group ? bit + 1 : 0;
 		group->n_resources++;
+		if (q->board->blind_monitors[i])
+			group->blind_monitor = resource->name;
 		if (!(group->intent.stopped[bit / 8] & 1U << bit % 8))
 			continue;
 		runs = group->current < config->n_nodes &&

@@ -569,6 +569,17 @@ static void check_resources(const struct verdict_facts *f, const struct verdict_
 		      g->stopped, more, g->name, g->stopped);
 }
 
+/* Rule G22a. Only a node that has stopped the resource knows this. */
+static void check_blind_monitor(const struct verdict_group *g, struct verdict *v)
+{
+	if (g->blind_monitor)
+		verdict_worse(v, VERDICT_DEGRADED,
+			      "the resource agent of %s reports it as running here after a stop, "
+			      "so a crash may go unnoticed. Correct the agent or its parameters, "
+			      "then restart holdfastd here",
+			      g->blind_monitor);
+}
+
 /* What would keep it from running on nodes of its list (G16). */
 static void check_obstacles(const struct verdict_facts *f, const struct verdict_group *g,
 			    struct verdict *v)
@@ -693,6 +704,7 @@ void verdict_judge(const struct verdict_facts *facts, struct verdict *ret)
 	for (uint16_t g = 0; g < facts->n_groups; g++) {
 		check_resources(facts, &facts->groups[g], ret);
 		check_obstacles(facts, &facts->groups[g], ret);
+		check_blind_monitor(&facts->groups[g], ret);
 	}
 	verdict_check_fencing(facts, ret);
 	verdict_check_monitors(facts, ret);

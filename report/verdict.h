@@ -75,11 +75,12 @@ struct verdict_group {
 	node_mask allowed;		      /* and has a copy of its volumes */
 	const char *obstacle_text[NODES_MAX]; /* NULL: not known */
 	const char *failure;		      /* why it failed last; NULL: not known */
-	char stopped[NAME_SIZE]; /* a resource that a command stopped while the group runs; "" */
-	uint16_t n_stopped;	 /* of them, */
-	uint16_t n_resources;	 /* and of all */
-	bool stopped_by_command; /* the whole group, which starts by itself otherwise */
-	bool still_runs;	 /* it did not stop */
+	const char *blind_monitor; /* a resource whose monitor always says "running"; or NULL */
+	char stopped[NAME_SIZE];   /* a resource that a command stopped while the group runs; "" */
+	uint16_t n_stopped;	   /* of them, */
+	uint16_t n_resources;	   /* and of all */
+	bool stopped_by_command;   /* the whole group, which starts by itself otherwise */
+	bool still_runs;	   /* it did not stop */
 };
 
 /* What clients get of a group, the worse the later. */

@@ -43,6 +43,14 @@ struct service {
 	char waits[EVENT_TEXT_SIZE];
 };
 
+/* What is known about a monitor that said "running" on a node where nothing was started (G22a). */
+enum monitor_doubt {
+	MONITOR_DOUBT_NONE,
+	MONITOR_DOUBT_RAISED,  /* the monitor is asked again after the next stop */
+	MONITOR_DOUBT_TESTING, /* that request is in progress */
+	MONITOR_DOUBT_BLIND,   /* it still said "running" */
+};
+
 struct resources {
 	struct resource_host host;
 	int held_fd;
@@ -51,6 +59,7 @@ struct resources {
 	struct service services[RESOURCES_MAX];		   /* by number */
 	struct verification *verifications[RESOURCES_MAX]; /* by number; NULL: none is running */
 	bool leftovers[RESOURCES_MAX];
+	uint8_t doubts[RESOURCES_MAX]; /* enum monitor_doubt, by number */
 	bool said_no_cgroups;
 	struct others *others;
 };

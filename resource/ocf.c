@@ -344,5 +344,6 @@ const struct resource_type resource_ocf = {
 	.judge = judge,
 	.asked = true,
 	.footprint = footprint,
+	.untrusted_look = true,
 	.explain = ocf_explain,
 };

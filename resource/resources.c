@@ -84,9 +84,55 @@ void resources_found(struct resources *r, uint16_t index, enum found_state state
 		     r->host.userdata);
 }
 
+static uint8_t *doubt_of(struct resources *r, uint16_t index)
+{
+	return &r->doubts[r->runs[index].number];
+}
+
+bool resources_monitor_is_blind(const struct resources *r, uint16_t index)
+{
+	return r->doubts[r->runs[index].number] == MONITOR_DOUBT_BLIND;
+}
+
+/*
+ * A monitor that never says "not running" would hide every crash of its service (rule G22a).
+ * Returns true if this answer was only a test of the monitor, which the core must not act on.
+ */
+static bool judge_monitor(struct resources *r, uint16_t index, uint8_t result)
+{
+	const struct resource_config *config = resources_at(r, index);
+	uint8_t *doubt = doubt_of(r, index);
+
+	if (*doubt == MONITOR_DOUBT_TESTING) {
+		*doubt = result == RESOURCE_RESULT_OK ? MONITOR_DOUBT_BLIND : MONITOR_DOUBT_NONE;
+		if (*doubt == MONITOR_DOUBT_BLIND)
+			r->host.say(EVENT_MONITOR_BLIND, index, "", r->host.userdata);
+		return true;
+	}
+	if (result == RESOURCE_RESULT_FAILED)
+		*doubt = MONITOR_DOUBT_NONE;
+	else if (result == RESOURCE_RESULT_OK && *doubt == MONITOR_DOUBT_NONE &&
+		 config->type->untrusted_look && !config->everywhere &&
+		 !held_is_marked(r->held_fd, config->name))
+		*doubt = MONITOR_DOUBT_RAISED;
+	return false;
+}
+
+static void look(struct resources *r, uint16_t index, bool again);
+
+static void test_monitor_after_stop(struct resources *r, uint16_t index)
+{
+	if (*doubt_of(r, index) != MONITOR_DOUBT_RAISED || r->runs[index].operation)
+		return;
+	look(r, index, true);
+	*doubt_of(r, index) = r->runs[index].operation ? MONITOR_DOUBT_TESTING : MONITOR_DOUBT_NONE;
+}
+
 /* What does not run is told both as lost and as not found: the core knows which is news. */
 static void looked(struct resources *r, uint16_t index, uint8_t result, const char *text)
 {
+	if (judge_monitor(r, index, result))
+		return;
 	if (result == RESOURCE_RESULT_FAILED)
 		gone(r, index, text);
 	else if (resources_at(r, index)->everywhere)
@@ -171,6 +217,8 @@ void resources_finish(struct resources *r, uint32_t operation, uint8_t result, c
 		resources_answer(r, operation, result, text);
 	else if (operation & OPERATION_INSTANCE && index != UINT16_MAX)
 		instances_done(r, index, result, text);
+	if (index != UINT16_MAX && r->runs[index].stop && result == RESOURCE_RESULT_OK)
+		test_monitor_after_stop(r, index);
 }
 
 /* The driver has answered. */
@@ -237,6 +285,9 @@ void resources_run(struct resources *r, struct resource_order *order, uint16_t i
 	const struct resource_type *type = order->config->type;
 	int k = 0;
 
+	if (*doubt_of(r, index) == MONITOR_DOUBT_TESTING ||
+	    (*doubt_of(r, index) == MONITOR_DOUBT_RAISED && !order->stop))
+		*doubt_of(r, index) = MONITOR_DOUBT_NONE;
 	/* Also if this ends a start that was not answered: the core has replaced its operation. */
 	verify_cancel(r, order->number);
 	r->runs[index] = (struct run){.operation = order->operation,
@@ -618,6 +669,7 @@ void resources_reload(struct resources *r, const struct config *config)
 			continue;
 		r->services[next] = (struct service){0};
 		verify_cancel(r, next);
+		r->doubts[next] = MONITOR_DOUBT_NONE;
 		runs[i].number = next++;
 	}
 	memcpy(r->runs, runs, sizeof r->runs);

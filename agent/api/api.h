@@ -51,6 +51,7 @@ struct api {
 	const struct kernel_path *kernel;
 	const struct obstacles *obstacles;
 	const struct own_watchdog *watchdog;
+	const struct resources *resources;
 
 	/* of the daemon, to be shown */
 	const struct warnings *warnings;

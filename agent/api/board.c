@@ -237,6 +237,8 @@ static void write_checks(const struct api *api, struct board *b)
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		monitor_stats(api->monitors, monitor_of_resource(config, i), &stats);
 		b->found_at[i] = stats.good;
+		b->blind_monitors[i] =
+			api->resources && resources_monitor_is_blind(api->resources, i);
 	}
 }
 

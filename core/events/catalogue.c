@@ -462,6 +462,10 @@ static const struct event_info rows[] = {
 	{EVENT_INSTANCE_FAILED, EVENT_WARNING, "instance-failed", {NULL},
 	 "resource {resource} of group {group} has failed on {node}, or did not start or stop "
 	 "there{text}. The group stays where it is. Holdfast tries again within 5 minutes"},
+	{EVENT_MONITOR_BLIND, EVENT_WARNING, "monitor-blind", {NULL},
+	 "the resource agent of {resource} reports it as running on {node} right after a "
+	 "successful stop, so a crash of the service may go unnoticed{text}. Check the agent's "
+	 "monitor action and its parameters"},
 	{EVENT_REQUEST_RECEIVED, EVENT_NOTICE, "request-received",
 	 {"request kind", "request number",
 	  "index of the resource or monitor, ratio, or configuration hash"},

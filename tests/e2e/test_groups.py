@@ -385,6 +385,36 @@ def test_watched_agents(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
+def test_blind_ocf_monitor(use_cluster):
+    """Both services are found running on every node, but only one monitor notices the stop."""
+    class OwnAgents(Services):
+        def own_mounts(self, node):
+            return f'mount --bind {self.dir}/agents /usr/lib/ocf/resource.d;'
+
+    c = use_cluster(OwnAgents(lambda _: [group('web', [
+        f'{{ type = "ocf"; name = "{name}"; agent = "test:agent"; }}'
+        for name in ('honest', 'blind')], nodes=('n1', 'n2'))]))
+    os.makedirs(f'{c.dir}/agents/test')
+    with open(f'{c.dir}/agents/test/agent', 'w', encoding='ascii') as f:
+        f.write(f'''#!/bin/sh
+stopped={c.dir}/$OCF_RESOURCE_INSTANCE.stopped.$(stat -Lc %i /proc/self/ns/net)
+case $1/$OCF_RESOURCE_INSTANCE in
+stop/*) : >"$stopped" ;;
+monitor/honest) [ ! -e "$stopped" ] || {{ : >{c.dir}/asked; exit 7; }} ;;
+esac
+''')
+    os.chmod(f'{c.dir}/agents/test/agent', 0o755)
+    c.up().ready('web')
+    standby = 'n2' if c.group('n1', 'web')['current'] == 'n1' else 'n1'
+    c.wait('the honest monitor to be tested', lambda: os.path.exists(f'{c.dir}/asked'))
+    c.wait('the reason', lambda: 'agent of blind reports' in str(c.status(standby)['verdict']))
+    check(c.status(standby)['verdict']['level'] != 'healthy', 'the status is healthy')
+    events = c.wait('the event', lambda: c.events(standby, 'monitor-blind'))
+    check([event['resource'] for event in events] == ['blind'], f'{events}')
+
+
+@pytest.mark.root
+@pytest.mark.slow
 def test_maintenance(use_cluster):
     """In maintenance mode a person stops and starts a resource by hand: it goes on, with its address. One that he leaves stopped is started again after it."""
     def make(c):
