@@ -324,7 +324,7 @@ static void say_risks(struct host *host)
 			continue;
 		event.group = g;
 		(void)snprintf(event.text, sizeof event.text,
-			       "group %s could run on two nodes if holdfastd hangs", name);
+			       "group %s could run on two nodes after a failure", name);
 		host->record(host, &event);
 	}
 }

@@ -543,6 +543,9 @@ static void check_enforcement(const struct config *config, uint16_t i, struct co
 
 	if (!found.addresses && !found.programs)
 		return;
+	/* Nobody waits for a program to stop on a node that has lost its lease. */
+	if (found.programs)
+		when = "a node loses its network and they stop slowly, or if holdfastd hangs";
 	if (found.programs && config_has_arbiter(config)) {
 		when = "the nodes cannot reach each other";
 		cure = "Set takeover = \"fence\" with fencing devices, or use a quorum_disk "

@@ -23,7 +23,7 @@ Requires:       systemd
 
 %description
 One agent runs on each server. Together they agree on who runs what, and move
-floating IPs and services when a server is lost, never to two places at once.
+floating IPs and services when a node is lost.
 After the installation "holdfast setup" makes a cluster of two servers.
 
 %package rest

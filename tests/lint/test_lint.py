@@ -215,3 +215,15 @@ def test_expanded_cleanups_behave_like_the_compiler(tmp_path):
 def test_unsupported_cleanup_is_refused():
     with pytest.raises(lint_cleanup.Unsupported):
         lint_cleanup.expand('void f(void) { for (_cleanup_(g) int i = 0;;) {} }', [])
+
+
+@pytest.mark.parametrize('name, text, finding', [
+    ('README.md', 'A service never runs\non two nodes at once.\n', 'is stronger than'),
+    ('README.md', '- The kernel stops its floating IPs.\n- XDP\n', 'lacks its limit'),
+    ('docs/packages.md', '| RHEL 9 | `make rpm` |\n', 'lacks its limit'),
+    ('docs/man/a.5', '.EX\ng = { accept_split_brain_risk = true; };\n.EE\n', 'an example sets'),
+    ('packaging/a.yml', 'accept_split_brain_risk: true\n', 'an example sets'),
+], ids=['absolute', 'limit-elsewhere', 'untested-system', 'manual-example', 'shipped-example'])
+def test_claim_is_too_strong(repository, name, text, finding):
+    repository.write(name, text)
+    assert re.search(f'^{name}:.*{finding}', repository.lint('claims', fails=True), re.M)

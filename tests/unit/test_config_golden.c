@@ -106,7 +106,7 @@ TEST(golden)
 	globfree(&found);
 }
 
-/* The example that is installed must be accepted, with the one warning it explains. */
+/* The example that is installed must be accepted without a warning. */
 TEST(example)
 {
 	static struct config_report report;
@@ -115,8 +115,7 @@ TEST(example)
 
 	assert_non_null(text);
 	assert_int_equal(config_load_text("example", text, &config, &report), 0);
-	assert_int_equal(report.n, 1);
-	assert_non_null(strstr(report.problem[0].text, "accept_split_brain_risk"));
+	assert_int_equal(report.n, 0);
 	config_free(config);
 	free(text);
 }
