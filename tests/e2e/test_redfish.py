@@ -8,7 +8,7 @@ import pytest
 
 from lib import check, report
 from power import Powered, peers, redfish_emulator
-from test_fencing import come_back, ready, taken_over, watched
+from test_fencing import ready, taken_over, watched
 from test_joining import Machines
 
 
@@ -27,7 +27,8 @@ def test_failover(use_cluster):
     since = watched(c).now()
     c.crash(owner)
     heir, outage = taken_over(c, owner, since)
-    come_back(c, owner, heir, since)
+    c.wait(f'{owner} to be powered on', lambda: c.power_log(owner)[-1][1] == 'on')
+    check(ready(c) == heir, 'the group has moved back')
     check(c.bmc[owner].orders() == ['power 0', 'power 1'], f'{c.bmc[owner].orders()}')
     check(not c.bmc[heir].orders(), f'the BMC of {heir} has received a command')
     report(f'outage {outage:.0f} ms')

@@ -311,6 +311,8 @@ def test_doubtful_command_is_repeated_once(bmc, reply):
     bmc.system.script = ['On'] * 4 + ['Off'] * 2
     expect(redfish(bmc, 'off'), 0)
     assert len(seen) == 2
+    # The agent decides on the repetition after a reading. libcurl would repeat it blindly.
+    assert [method for method, _ in bmc.requests[2:5]] == ['POST', 'GET', 'POST']
 
 
 @pytest.mark.slow
