@@ -646,14 +646,10 @@ void hb_lan_send_blob(struct hb_lan *lan, uint8_t peer, const void *data, size_t
 	send_all(lan, (size_t)r, node_bit(peer));
 }
 
-/* A peer without kernel support never answers, and a sleeper (K21) sends no probes. */
-static bool is_lossy(const struct hb_lan *lan, const struct lan_peer *peer, uint8_t link)
+/* An old result does not count: a sleeper (K21) sends no probes that could correct it. */
+static bool is_lossy(const struct hb_lan *lan, const struct lan_path *path)
 {
-	const struct lan_path *path = &peer->path[link];
-
-	return path->loss.lossy && path->stats.answers &&
-	       path->answering_incarnation == peer->newest.incarnation &&
-	       ha_time_since(clock_boot(), path->probed) < lan->timeout_us;
+	return path->loss.lossy && ha_time_since(clock_boot(), path->probed) < lan->timeout_us;
 }
 
 void hb_lan_link_stats(const struct hb_lan *lan, uint8_t peer, uint8_t link,
@@ -664,7 +660,7 @@ void hb_lan_link_stats(const struct hb_lan *lan, uint8_t peer, uint8_t link,
 		return;
 	*ret = lan->peer[peer].path[link].stats;
 	rtt_percentiles(&lan->peer[peer].path[link].rtt, ret);
-	ret->lossy = is_lossy(lan, &lan->peer[peer], link);
+	ret->lossy = is_lossy(lan, &lan->peer[peer].path[link]);
 	ret->open = lan->link[link].fd >= 0;
 	ret->error = lan->link[link].error;
 }

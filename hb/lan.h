@@ -49,7 +49,6 @@ struct lan_path {
 	/* The kernel path: stamps of the newest probe sent, and of the newest one answered. */
 	ha_time probed, answered;
 	struct probe_loss loss;
-	uint64_t answering_incarnation; /* of the peer, when its kernel last answered */
 	struct probe_answer answer; /* newest; to be handed out if `answers` of the peer says so */
 };
 

@@ -54,7 +54,6 @@ enum hb_refusal lan_take_answer(struct hb_lan *lan, uint8_t node, const struct l
 		return HB_REFUSED_STALE;
 	path->stats.answers++;
 	path->loss.pending = false;
-	path->answering_incarnation = lan->peer[node].newest.incarnation;
 	path->answer = answer;
 	lan->peer[node].answers |= (uint8_t)(1U << a->link);
 	return HB_OK;

@@ -97,7 +97,8 @@ static void collect_node(const struct question *q, uint8_t n, const struct core_
 	fact->stalled_us = info.state == PEER_STALLED ? info.stalled_us : 0;
 	fact->usable = fact->member && info.mode == NODE_MODE_ONLINE && !fact->stalled_us &&
 		       !info.lacks_lease;
-	for (uint8_t k = 0; k < q->config->n_links; k++)
+	/* A peer without kernel support never answers a probe. */
+	for (uint8_t k = 0; info.kernel_known && k < q->config->n_links; k++)
 		fact->links_lossy |= (uint8_t)(q->board->nodes[n].links[k].lossy << k);
 	collect_links(q, n);
 	collect_strange(q, n);

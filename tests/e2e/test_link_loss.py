@@ -208,3 +208,18 @@ def test_links_do_not_matter(use_cluster):
     answered(c, w, w.now(), 'the interface to answer')
     check(c.holders() == [owner] and not c.events(owner, 'group-stopping'), 'the group moved')
     unharmed(c, w, since)
+
+
+def test_lossy_link_is_reported(use_cluster):
+    """The link passes enough heartbeats to stay up. The nodes at both ends must not say healthy."""
+    c = use_cluster(Cluster(links=2, detection='1s').up())
+    c.wait_stable()
+    c.run_in('sw', 'nft', 'table bridge loss { chain frames { type filter hook forward priority 0; '
+             'iifname "pn2-1" numgen random mod 100 < 70 drop; }; }')
+    for node, peer in (('n1', 'n2'), ('n2', 'n1')):
+        c.wait(f'{node} to report the loss', lambda node=node, peer=peer: any(
+            reason.startswith(f'link 2 between {node} and {peer}') and 'loses most' in reason
+            for reason in c.status(node)['verdict']['reasons']))
+    c.run_in('sw', 'nft', 'delete table bridge loss')
+    c.wait('a healthy cluster',
+           lambda: all(c.status(node)['verdict']['level'] == 'healthy' for node in c.names))

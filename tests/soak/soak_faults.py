@@ -74,8 +74,9 @@ class Loss(Fault):
         rules = [f'{side} {ports([self.node], self.links)} numgen random mod 100 < {self.percent} '
                  'drop' for side in DIRECTIONS[self.direction]]
         is_heavy = self.percent >= HEAVY_LOSS_PERCENT and 0 in self.links
-        with rig.switch.rules(*rules), oracles.exposed(self, LOSS_NOTICE, lambda: is_heavy):
-            yield
+        with rig.switch.rules(*rules):
+            with oracles.exposed(self, LOSS_NOTICE, lambda: is_heavy, is_measured=True):
+                yield
 
 
 class DeadPort(Fault):
@@ -230,6 +231,7 @@ class HungDaemon(Fault):
         daemon.send_signal(signal.SIGSTOP)
         with oracles.exposed(self, holds=lambda: daemon.poll() is None):
             yield
+        rig.running_since[self.node] = rig.watch.now()
         daemon.send_signal(signal.SIGCONT)
 
 

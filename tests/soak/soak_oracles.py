@@ -21,6 +21,7 @@ class Exposure:
     fault: object
     due: int                   # from then on, the status must show it
     holds: typing.Callable     # false once the cluster has repaired it, as by a power cycle
+    measure_us: int            # a daemon must have run for so long to be able to know
 
 
 class Oracles:
@@ -45,10 +46,13 @@ class Oracles:
     # ---- what the faults declare ----
 
     @contextlib.contextmanager
-    def exposed(self, fault, seconds=None, holds=lambda: True):
-        """The status must not be healthy after `seconds`; by default the detection time and 1 s."""
+    def exposed(self, fault, seconds=None, holds=lambda: True, is_measured=False):
+        """The status must not be healthy after `seconds`; by default the detection time and 1 s.
+
+        If the fault `is_measured` over time, a daemon that starts or resumes gets that time again.
+        """
         delay = self.notice_us if seconds is None else int(seconds * SECOND)
-        exposure = Exposure(fault, self.watch.now() + delay, holds)
+        exposure = Exposure(fault, self.watch.now() + delay, holds, delay * is_measured)
         self.exposures.append(exposure)
         try:
             yield
@@ -95,7 +99,8 @@ class Oracles:
             if not status or status['verdict']['level'] != 'healthy':
                 continue
             for exposure in self.due_exposures(asked):
-                self.violated('healthy-exposed', f'{node} says healthy during {exposure.fault}')
+                if asked - self.rig.running_since[node] >= exposure.measure_us:
+                    self.violated('healthy-exposed', f'{node} says healthy during {exposure.fault}')
             if (unanswered and wait(lambda: self.client_log_end() > answered)
                     and self.is_unanswered(logged - self.notice_us, answered)):
                 self.violated('healthy-unanswered', f'{node} says healthy, but the client has had '

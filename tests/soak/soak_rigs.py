@@ -67,6 +67,7 @@ class Rig(lib.Cluster):
         self.switch = Switch(self.ns('sw'))
         self.unplugged = []   # (host, link), once for each fault that has pulled this cable
         self.daemons = []     # (node, process) of each daemon that was ever started
+        self.running_since = {}  # node -> when its daemon started or resumed, as Watch.now()
         self.revision = 0     # of the configuration
         self.mutex = {node: threading.RLock() for node in self.names}
         self.macs['c'] = '02:5a:00:00:00:fe'
@@ -106,6 +107,7 @@ class Rig(lib.Cluster):
                 self.set_carrier(host, link)
 
     def start(self, node, programs=None):
+        self.running_since[node] = lib.Watch.now()
         super().start(node, programs)
         self.daemons.append((node, self.agents[node]))
 

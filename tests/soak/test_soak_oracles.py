@@ -20,6 +20,7 @@ class World:
         watch.now = lambda: self.time
         rig = types.SimpleNamespace(
             names=['n1', 'n2'], detection_ms=240, service_conflicts=lambda: self.conflicts,
+            running_since={'n1': 0, 'n2': 0},
             quick_status=lambda node: {'verdict': {'level': self.level}})
         self.oracles = Oracles(rig, watch)
 
