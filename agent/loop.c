@@ -76,6 +76,7 @@ static void heard(const struct event_record *record, void *userdata)
 	struct event event = names_now(record, agent->host.config);
 
 	obstacles_note(&agent->obstacles, &event);
+	network_hear_event(&agent->network, &event);
 	board_heard(&agent->api, &event, record);
 }
 
@@ -578,6 +579,7 @@ static void housekeeping(struct agent *agent, ha_time now)
 	agent->peers_changed = agent->roles.due = true; /* looked at again, for it is cheap */
 	(void)hb_lan_retry(agent->lan);
 	ports_look(&agent->ports);
+	network_check(&agent->network);
 	record_housekeeping(&agent->records);
 	tell_refusals(agent, now);
 	log_report_dropped();
@@ -974,6 +976,7 @@ int loop_init(struct agent *agent)
 	agent->armed = agent->others_at = HA_TIME_NEVER;
 	agent->house_at = clock_boot();
 	obstacles_recall(&agent->obstacles, agent->store);
+	network_recall(&agent->network, agent->store);
 	agent->leave_deadline = HA_TIME_NEVER;
 	r = sd_watchdog_enabled(0, &agent->watchdog_us);
 	if (r <= 0)

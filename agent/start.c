@@ -250,6 +250,7 @@ static int start_api(struct agent *agent)
 		.store = agent->store,
 		.kernel = &agent->kernel,
 		.obstacles = &agent->obstacles,
+		.network = &agent->network,
 		.watchdog = &agent->watchdog,
 		.resources = agent->resources,
 		.warnings = &agent->warnings,

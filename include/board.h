@@ -66,12 +66,18 @@ struct arbiter_info {
 
 /* ---- other nodes ---- */
 
+/* What a node has reported about its own network, by enum network_problem; "": nothing. */
+struct network_problems {
+	char text[NETWORK_PROBLEM_COUNT_][EVENT_TEXT_SIZE];
+};
+
 struct board_node {
 	char no_commands[BOARD_TEXT_SIZE]; /* why commands do not reach it; "": they do */
 	bool off_disk;			   /* a member that has not written to the quorum disk */
 	uint64_t fence_failed_wall_us;	   /* of the newest order to switch it off; 0: it has not */
 	char fence_failure[FENCE_TEXT];
 	struct hb_link_stats links[LINKS_MAX]; /* as of `links_at` */
+	struct network_problems network;
 };
 
 enum fence_device_state { FENCE_DEVICE_UNKNOWN, FENCE_DEVICE_NORMAL, FENCE_DEVICE_ERROR };

@@ -54,6 +54,8 @@ enum event_id {
 	/* 17x: the network of this node (docs/networks.md) */
 	EVENT_FIPS_REANNOUNCED = 170,
 	EVENT_GATEWAY_RECOVERED = 171,
+	EVENT_NETWORK_PROBLEM = 172, /* arg[0] of both is an enum network_problem */
+	EVENT_NETWORK_RESTORED = 173,
 	/* 2xx: nodes and heartbeats */
 	EVENT_NODE_HEARD = 200,
 	EVENT_NODE_SILENT = 201, /* declared failed: evidence is the last beat */
@@ -236,6 +238,16 @@ enum event_id {
 	EVENT_DATABASE_WAITS = 853,
 	EVENT_DATABASE_PROBLEM = 860,
 	EVENT_DATABASE_WORKS = 861,
+};
+
+/* What a node can find wrong with its own network. The numbers are stored in events. */
+enum network_problem {
+	NETWORK_INTERFACE_DOWN,	  /* a heartbeat interface was deconfigured on the node itself */
+	NETWORK_GATEWAY_SILENT,	  /* since floating IPs were announced */
+	NETWORK_BOND_PORT_FAILED, /* below a heartbeat link or a floating IP */
+	NETWORK_BOND_SINGLE_PORT,
+	NETWORK_SHARED_DEVICE, /* two heartbeat links depend on one device */
+	NETWORK_PROBLEM_COUNT_
 };
 
 /* First argument of EVENT_FENCE_ON. */

@@ -18,9 +18,10 @@
 
 struct net;
 
-#define NET_FIPS_MAX   512
-#define NET_IFNAME_MAX 128 /* with its NUL; interfaces may have long alternative names */
-#define NET_TEXT_SIZE  96
+#define NET_FIPS_MAX	512
+#define NET_IFNAME_MAX	128 /* with its NUL; interfaces may have long alternative names */
+#define NET_TEXT_SIZE	96
+#define NET_DEVICE_SIZE 16 /* the primary name of an interface, with its NUL */
 /* Address protocol (IFA_PROTO, Linux 5.18) of our addresses: how leftovers of a
  * crashed agent are told from addresses of others. Older kernels ignore IFA_PROTO; there the
  * list that net_clean() is given decides alone. */
@@ -180,6 +181,26 @@ bool net_has_interface(const struct net *net, const char *interface);
 bool net_has_link(const struct net *net, const char *interface);
 /* What is wrong with an interface, for the middle of a sentence; NULL: nothing. */
 const char *net_link_fault(const struct net *net, const char *interface);
+
+/* Interfaces by their index; 0 means that there is none. */
+int net_interface_by_name(const struct net *net, const char *name);
+int net_interface_by_address(const struct net *net, const struct sockaddr_storage *address);
+/* Whether the interface exists and is administratively up. Writes the name only if it exists. */
+bool net_interface_is_up(const struct net *net, int interface,
+			 char ret_name[static NET_DEVICE_SIZE]);
+/* Whether both interfaces are, or are stacked on, the same device. `ret` is the topmost one. */
+bool net_find_shared_device(const struct net *net, int a, int b, char ret[static NET_DEVICE_SIZE]);
+
+/* A bond or team device. */
+struct net_bond {
+	char name[NET_DEVICE_SIZE];
+	char failed_port[NET_DEVICE_SIZE]; /* the first one; "": all work */
+	unsigned int ports, working;
+};
+bool net_has_bonds(const struct net *net);
+/* Finds a bond at or below `interface` that has a failed port, or else fewer than two ports. */
+bool net_find_weak_bond(const struct net *net, int interface, struct net_bond *ret);
+
 /* An address is on this node, on whatever interface. Only the address counts. */
 bool net_is_local(const struct net *net, const struct net_fip_config *config);
 /*
@@ -249,7 +270,7 @@ size_t net_announce(struct net *net, ha_time now);
 #define NET_GATEWAYS_MAX 16 /* pairs of interface and address family that are probed at a time */
 struct net_gateway {
 	char address[INET6_ADDRSTRLEN];
-	char interface[16];
+	char interface[NET_DEVICE_SIZE];
 	uint64_t silent_us; /* since the first unanswered probe */
 };
 /* Finds a gateway that has not answered for at least two seconds. Returns false if none. */

@@ -100,6 +100,11 @@ static void collect_node(const struct question *q, uint8_t n, const struct core_
 	/* A peer without kernel support never answers a probe. */
 	for (uint8_t k = 0; info.kernel_known && k < q->config->n_links; k++)
 		fact->links_lossy |= (uint8_t)(q->board->nodes[n].links[k].lossy << k);
+	for (unsigned int kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++) {
+		const char *text = q->board->nodes[n].network.text[kind];
+
+		fact->network[kind] = *text ? text : NULL;
+	}
 	collect_links(q, n);
 	collect_strange(q, n);
 }

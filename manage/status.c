@@ -66,12 +66,17 @@ static json_t *watchdog_json(const struct board_watchdog *w)
 						 : NULL);
 }
 
-static json_t *warnings_json(const struct board *board)
+static json_t *warnings_json(const struct board *board, const struct verdict_facts *facts)
 {
 	json_t *warnings = json_array();
+	char text[VERDICT_TEXT_SIZE];
 
 	for (size_t i = 0; i < board->n_warnings; i++)
 		(void)json_array_append_new(warnings, status_text(board->warnings[i]));
+	for (uint8_t n = 0; n < facts->n_nodes; n++)
+		for (enum network_problem kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++)
+			if (verdict_network_warning(facts, n, kind, text))
+				(void)json_array_append_new(warnings, status_text(text));
 	return warnings;
 }
 
@@ -180,7 +185,7 @@ static json_t *head_json(const struct question *q)
 		.version = HOLDFAST_VERSION, .now_wall_us = q->board->wall_us,
 		.status = cluster_status(verdict.level, q->facts),
 		.mode = cluster.intent.mode == CLUSTER_SUSPENDED ? "suspended" : "running",
-		.verdict = verdict_json(&verdict), .warnings = warnings_json(board),
+		.verdict = verdict_json(&verdict), .warnings = warnings_json(board, q->facts),
 		.view = view_json(config, &self.view), .quorate = self.quorate,
 		.votes_total = self.votes_total, .votes_view = self.votes_view, .tie = self.tie,
 		.lease_by_half = self.lease_by_half, .lease_valid = self.lease_valid,

@@ -16,6 +16,8 @@
 /* IPV6 "forwarding" is the first value of IFLA_INET6_CONF (DEVCONF_FORWARDING; its header cannot
  * be included beside that of libc). */
 #define INET6_CONF_FORWARDING 0
+/* From <linux/if_bonding.h>, which conflicts with libc as well. Higher: waiting for updelay. */
+#define BOND_LINK_DOWN 2
 
 /* libnl's readers take pointers to what they do not change. */
 static struct nlmsghdr *unconst(const struct nlmsghdr *message)
@@ -91,26 +93,64 @@ static uint32_t read_conf(struct nlattr *spec, int family, int conf, size_t inde
 	return value;
 }
 
-/* Whether a link is a port, by the kind of its master. */
-static bool read_port(struct nlattr *info)
+static struct nlattr *find_nested(struct nlattr *outer, int type)
 {
-	struct nlattr *kind =
-		info ? nla_find(nla_data(info), nla_len(info), IFLA_INFO_SLAVE_KIND) : NULL;
-	char text[TABLE_NAME_SIZE];
+	return outer ? nla_find(nla_data(outer), nla_len(outer), type) : NULL;
+}
 
-	if (!kind)
-		return false;
-	(void)nla_strlcpy(text, kind, sizeof(text));
-	return interface_is_port(text);
+/* IFLA_INFO_KIND or IFLA_INFO_SLAVE_KIND; "" if there is none. */
+static void read_kind(struct nlattr *info, int type, char ret[TABLE_NAME_SIZE])
+{
+	struct nlattr *kind = find_nested(info, type);
+
+	ret[0] = '\0';
+	if (kind && nla_len(kind) > 0)
+		(void)nla_strlcpy(ret, kind, TABLE_NAME_SIZE);
+}
+
+static void read_master(struct nlattr *const tb[], struct net_link *link)
+{
+	struct nlattr *data = find_nested(tb[IFLA_LINKINFO], IFLA_INFO_SLAVE_DATA), *state;
+	char kind[TABLE_NAME_SIZE];
+	uint32_t master;
+
+	read_kind(tb[IFLA_LINKINFO], IFLA_INFO_SLAVE_KIND, kind);
+	link->port = interface_is_port(kind);
+	if (read_u32(tb[IFLA_MASTER], &master))
+		link->master = (int)master;
+	state = strcmp(kind, "bond") == 0 ? find_nested(data, IFLA_BOND_SLAVE_MII_STATUS) : NULL;
+	link->port_failed = state && nla_len(state) > 0 && nla_get_u8(state) >= BOND_LINK_DOWN;
+}
+
+static void read_parent(struct nlattr *const tb[], struct net_link *link)
+{
+	struct nlattr *parent = tb[IFLA_LINK];
+	char kind[TABLE_NAME_SIZE];
+	uint32_t value;
+
+	read_kind(tb[IFLA_LINKINFO], IFLA_INFO_KIND, kind);
+	if (strcmp(kind, "bond") == 0 || strcmp(kind, "team") == 0)
+		link->kind = LINK_BOND;
+	else if (strcmp(kind, "bridge") == 0)
+		link->kind = LINK_BRIDGE;
+	else if (strcmp(kind, "veth") == 0 || strcmp(kind, "netkit") == 0)
+		return; /* IFLA_LINK is the peer */
+	else if (strcmp(kind, "vxlan") == 0)
+		parent = find_nested(find_nested(tb[IFLA_LINKINFO], IFLA_INFO_DATA),
+				     IFLA_VXLAN_LINK);
+	if (read_u32(parent, &value))
+		link->parent = (int)value;
+	if (read_u32(tb[IFLA_LINK_NETNSID], &value))
+		link->parent_namespace = value + 1;
 }
 
 int netlink_parse_link(const struct nlmsghdr *message, struct net_link *ret)
 {
-	struct nlattr *tb[IFLA_AF_SPEC + 1], *name;
+	struct nlattr *tb[IFLA_LINK_NETNSID + 1], *name;
 	struct net_link link = {0};
 	struct ifinfomsg body;
 
-	if (!split(message, &body, sizeof body, tb, IFLA_AF_SPEC))
+	if (!split(message, &body, sizeof body, tb, IFLA_LINK_NETNSID))
 		return -EBADMSG;
 	if (body.ifi_family != AF_UNSPEC)
 		return -ENOMSG; /* a bridge port came or went, not the link */
@@ -129,7 +169,8 @@ int netlink_parse_link(const struct nlmsghdr *message, struct net_link *ret)
 		memcpy(link.mac, nla_data(tb[IFLA_ADDRESS]), NET_MAC_SIZE);
 		link.has_mac = true;
 	}
-	link.port = read_port(tb[IFLA_LINKINFO]);
+	read_master(tb, &link);
+	read_parent(tb, &link);
 	link.router =
 		read_conf(tb[IFLA_AF_SPEC], AF_INET6, IFLA_INET6_CONF, INET6_CONF_FORWARDING) != 0;
 	link.promote = read_conf(tb[IFLA_AF_SPEC], AF_INET, IFLA_INET_CONF,

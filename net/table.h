@@ -17,6 +17,12 @@
 /* Of link flags. <net/if.h> lacks it, and <linux/if.h> cannot be included beside it. */
 #define LOWER_UP (1U << 16)
 
+enum link_kind {
+	LINK_OTHER,
+	LINK_BOND, /* or team */
+	LINK_BRIDGE,
+};
+
 struct net_link {
 	int index;
 	unsigned int flags; /* IFF_... */
@@ -27,6 +33,12 @@ struct net_link {
 	bool port;    /* of a bridge or bond, which has the addresses */
 	bool router;  /* forwards IPv6 */
 	bool promote; /* promote_secondaries, as of when it was read: there are no events */
+
+	uint8_t kind;	  /* enum link_kind */
+	bool port_failed; /* the bond does not use this port, whatever its carrier */
+	int master;	  /* index; 0: none */
+	int parent;	  /* index of the device below a VLAN, macvlan or tunnel; 0: none */
+	uint32_t parent_namespace; /* 1 + the ID of the parent's namespace; 0: this one */
 };
 
 struct net_address {

@@ -96,6 +96,8 @@ systemd-sysusers holdfast-rest.conf || :
 %{libexec}/holdfast-[!c]*
 %{_prefix}/share/holdfast/import
 %{libexec}/remove-node
+/usr/lib/NetworkManager/dispatcher.d/50-holdfast
+/usr/lib/NetworkManager/dispatcher.d/pre-down.d/50-holdfast
 /usr/lib/firewalld/services/*.xml
 /usr/lib/sysusers.d/holdfast.conf
 /usr/lib/udev/rules.d/*

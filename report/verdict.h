@@ -58,6 +58,7 @@ struct verdict_node {
 	struct connectivity connectivity; /* these three as in struct core_peer_info */
 	bool lacks_lease;
 	uint64_t delay_us;
+	const char *network[NETWORK_PROBLEM_COUNT_]; /* by its own report; NULL: no such problem */
 	/* docs/fencing.md */
 	uint8_t fence_check;	/* enum fence_check, over all members */
 	uint8_t fence_state;	/* enum fence_state, of an order to fence it */
@@ -181,6 +182,10 @@ const char *verdict_level_to_string(enum verdict_level level);
 /* Why a group that should run is not started, as the end of a sentence; `other`:
  * the group it waits for, or who answers for its floating IP, or NULL. "" if it is not blocked. */
 char *verdict_block(enum group_block block, const char *other, char text[VERDICT_TEXT_SIZE]);
+
+/* Whether a node has a network problem that is a warning and does not change the level. */
+bool verdict_network_warning(const struct verdict_facts *facts, uint8_t node,
+			     enum network_problem kind, char ret[VERDICT_TEXT_SIZE]);
 
 /* Why this node cannot use the quorum disk; NULL: it can, or there is none. */
 const char *verdict_why_no_disk(const struct verdict_facts *facts);

@@ -625,6 +625,48 @@ static void check_config(const struct verdict_facts *f, uint8_t node, struct ver
 			      n->name, n->name);
 }
 
+static const struct {
+	bool degrades; /* something has failed; else the network was set up that way */
+	const char *advice;
+} network_problems[NETWORK_PROBLEM_COUNT_] = {
+	[NETWORK_INTERFACE_DOWN] = {true, "Before you take down the last link of a node, run: "
+					  "holdfast server stop"},
+	[NETWORK_GATEWAY_SILENT] = {true, "Clients may not reach the floating IPs there. Check the "
+					  "gateway and the switch port"},
+	[NETWORK_BOND_PORT_FAILED] = {true, "Check the cable and the switch port"},
+	[NETWORK_BOND_SINGLE_PORT] = {false, "It provides no redundancy"},
+	[NETWORK_SHARED_DEVICE] = {false, "They fail together. Move one of them to another device"},
+};
+
+/* The report of an absent node may be out of date. */
+static bool describe_network_problem(const struct verdict_facts *f, uint8_t node,
+				     enum network_problem kind, char ret[VERDICT_TEXT_SIZE])
+{
+	const struct verdict_node *n = &f->nodes[node];
+
+	if (!n->network[kind] || !(n->member || node == f->self))
+		return false;
+	(void)snprintf(ret, VERDICT_TEXT_SIZE, "node %s: %s. %s", n->name, n->network[kind],
+		       network_problems[kind].advice);
+	return true;
+}
+
+bool verdict_network_warning(const struct verdict_facts *f, uint8_t node, enum network_problem kind,
+			     char ret[VERDICT_TEXT_SIZE])
+{
+	return !network_problems[kind].degrades && describe_network_problem(f, node, kind, ret);
+}
+
+static void check_network(const struct verdict_facts *f, uint8_t node, struct verdict *v)
+{
+	char text[VERDICT_TEXT_SIZE];
+
+	for (enum network_problem kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++)
+		if (network_problems[kind].degrades &&
+		    describe_network_problem(f, node, kind, text))
+			verdict_worse(v, VERDICT_DEGRADED, "%s", text);
+}
+
 static void check_node(const struct verdict_facts *f, uint8_t node, struct verdict *v)
 {
 	const struct verdict_node *n = &f->nodes[node];
@@ -705,4 +747,6 @@ void verdict_check_nodes(const struct verdict_facts *f, struct verdict *v)
 		check_link(f, link, v);
 		check_lossy_link(f, link, v);
 	}
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		check_network(f, n, v);
 }

@@ -332,6 +332,8 @@ static int test_all(struct host *host)
 	if (r < 0)
 		return say_why(host->why, SETUP_WHY, r,
 			       "these machines have no network in common that all of them are in");
+	if (plan->skipped[0])
+		(void)printf("%s\n", plan->skipped);
 	for (uint8_t n = 1; n < plan->n_nodes && r >= 0; n++)
 		r = test_links(host, n);
 	for (uint8_t n = 0; plan->fence && n < plan->n_nodes && r >= 0; n++)

@@ -69,6 +69,8 @@ struct own_address {
 	char text[INET6_ADDRSTRLEN];
 	uint8_t prefix;
 	char interface[IF_NAMESIZE];
+	uint16_t
+		shares; /* bit i: depends on the same device as address i, like a bond and its VLAN */
 };
 
 struct bmc {
@@ -135,6 +137,8 @@ struct plan {
 	bool arbiter_is_quick;		 /* answers as often as short times need it */
 	bool fence;			 /* by BMCs */
 	uint8_t n_nodes, n_links;
+	char skipped
+		[SETUP_ANSWER_SIZE]; /* why a common network is not used as a link; "": all are */
 	struct machine node[NODES_MAX]; /* the first one is this machine */
 };
 /* Networks that all nodes are in, each by an interface of its own. -ENOENT: there is none. */

@@ -2,6 +2,7 @@
 #include "setup/internal.h"
 
 #include "include/config.h"
+#include "include/net.h"
 
 #include "util/address.h"
 #include "util/hex.h"
@@ -65,6 +66,29 @@ static void look_v6(struct machine *machine)
 		(void)fclose(file);
 }
 
+static int find_shared_devices(struct machine *machine)
+{
+	int interfaces[ADDRESSES_MAX] = {0};
+	char device[NET_DEVICE_SIZE];
+	struct net *net = NULL;
+	int r = net_new(&net);
+
+	if (r < 0)
+		return r;
+	for (uint8_t i = 0; i < machine->n_addresses; i++) {
+		struct sockaddr_storage address;
+
+		if (address_parse(machine->address[i].text, &address) >= 0)
+			interfaces[i] = net_interface_by_address(net, &address);
+	}
+	for (uint8_t i = 0; i < machine->n_addresses; i++)
+		for (uint8_t k = 0; k < machine->n_addresses; k++)
+			if (net_find_shared_device(net, interfaces[i], interfaces[k], device))
+				machine->address[i].shares |= (uint16_t)(1U << k);
+	(void)net_free(net);
+	return 0;
+}
+
 void machine_gateway(char ret[INET6_ADDRSTRLEN], char ret_interface[IF_NAMESIZE])
 {
 	FILE *file = fopen("/proc/net/route", "re");
@@ -124,6 +148,7 @@ static bool was_removed(void)
 int machine_look(bool fresh, struct machine *ret, char why[SETUP_WHY])
 {
 	struct ifaddrs *all = NULL;
+	int r;
 
 	*ret = (struct machine){0};
 	if (geteuid() != 0)
@@ -144,6 +169,9 @@ int machine_look(bool fresh, struct machine *ret, char why[SETUP_WHY])
 	if (ret->n_addresses == 0)
 		return say_why(why, SETUP_WHY, -ENETDOWN,
 			       "no interface has an address. Connect this machine to a network");
+	r = find_shared_devices(ret);
+	if (r < 0)
+		return say_why(why, SETUP_WHY, r, "cannot read the interfaces: %s", strerror(-r));
 	return look_at_name(ret, why);
 }
 
@@ -164,9 +192,10 @@ json_t *machine_print(const struct machine *machine)
 	for (uint8_t i = 0; i < machine->n_addresses; i++) {
 		const struct own_address *a = &machine->address[i];
 
-		(void)json_array_append_new(addresses, json_pack("{s:s, s:i, s:s}", "address",
-								 a->text, "prefix", a->prefix,
-								 "interface", a->interface));
+		(void)json_array_append_new(addresses,
+					    json_pack("{s:s, s:i, s:s, s:i}", "address", a->text,
+						      "prefix", a->prefix, "interface",
+						      a->interface, "shares", a->shares));
 	}
 	return json_pack("{s:s, s:o, s:o}", "name", machine->name, "addresses", addresses, "bmc",
 			 bmc_print(&machine->bmc));
@@ -176,14 +205,14 @@ static int parse_address(const json_t *json, struct own_address *ret)
 {
 	const char *text, *interface;
 	struct sockaddr_storage address;
-	int prefix;
+	int prefix, shares = 0; /* older versions do not send it */
 
-	if (json_unpack((json_t *)json, "{s:s, s:i, s:s}", "address", &text, "prefix", &prefix,
-			"interface", &interface) < 0 ||
+	if (json_unpack((json_t *)json, "{s:s, s:i, s:s, s?i}", "address", &text, "prefix", &prefix,
+			"interface", &interface, "shares", &shares) < 0 ||
 	    strlen(text) >= sizeof ret->text || strlen(interface) >= sizeof ret->interface ||
 	    address_parse(text, &address) < 0 || prefix < 0 || prefix > 128)
 		return -EINVAL;
-	*ret = (struct own_address){.prefix = (uint8_t)prefix};
+	*ret = (struct own_address){.prefix = (uint8_t)prefix, .shares = (uint16_t)shares};
 	memcpy(ret->text, text, strlen(text) + 1);
 	memcpy(ret->interface, interface, strlen(interface) + 1);
 	return 0;

@@ -46,6 +46,24 @@ static bool has_link_on(const struct plan *plan, const struct machine *machine, 
 	return false;
 }
 
+/* So do two interfaces on one device. That is not obvious, so it is noted for the administrator. */
+static bool shares_device(struct plan *plan, const struct machine *machine, int address)
+{
+	const struct own_address *own = &machine->address[address];
+
+	for (uint8_t k = 0; k < plan->n_links; k++) {
+		if (!(own->shares & 1U << machine->link[k]))
+			continue;
+		(void)snprintf(plan->skipped, sizeof plan->skipped,
+			       "%s of %s is not used for heartbeats: it depends on the same device "
+			       "as %s, so both would fail together",
+			       own->interface, machine->name,
+			       machine->address[machine->link[k]].interface);
+		return true;
+	}
+	return false;
+}
+
 static void try_link(struct plan *plan, uint8_t address)
 {
 	int found[NODES_MAX] = {address};
@@ -57,6 +75,9 @@ static void try_link(struct plan *plan, uint8_t address)
 			return;
 	}
 	for (uint8_t n = 0; n < plan->n_nodes; n++)
+		if (shares_device(plan, &plan->node[n], found[n]))
+			return;
+	for (uint8_t n = 0; n < plan->n_nodes; n++)
 		plan->node[n].link[plan->n_links] = (uint8_t)found[n];
 	plan->n_links++;
 }
@@ -66,6 +87,7 @@ int plan_links(struct plan *plan)
 	const struct machine *first = &plan->node[0];
 
 	plan->n_links = 0;
+	plan->skipped[0] = '\0';
 	/* Where others have come in it works for certain. */
 	for (int way = 0; way < 2; way++)
 		for (uint8_t i = 0; i < first->n_addresses && plan->n_links < LINKS_MAX; i++)

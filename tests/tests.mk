@@ -182,7 +182,7 @@ LAB_TESTS := $(addprefix $(B)/test/test_,kernel_prog kernel_filter netns_kernel 
 pytest_vm = $(call pytest,-v -rs --durations=0 -m "vm$(if $(2), and $(2))" $(1:%=tests/lab/test_vm_%.py))
 check-kernel: $(PROGRAMS) $(LAB_TESTS) ## eBPF programs, watchdogs and DRBD's behaviour in virtual machines (root, 20 min)
 	$(needs) check
-	$(call pytest_vm,bpf watchdog drbd)
+	$(call pytest_vm,bpf watchdog drbd bond)
 check-vm: deb rpm ## the packages under systemd; power cuts of virtual machines with shared disks and a replicated volume (root, 7 min)
 	$(needs) check
 	$(call pytest_vm,package failover,not slow)

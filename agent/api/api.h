@@ -11,6 +11,7 @@
 #include "agent/guard/watchdog.h"
 #include "agent/host.h"
 #include "agent/machine/kernel.h"
+#include "agent/machine/network.h"
 #include "agent/machine/obstacle.h"
 #include "agent/peers/arbiter.h"
 #include "agent/peers/databases.h"
@@ -50,6 +51,7 @@ struct api {
 	struct store *store;
 	const struct kernel_path *kernel;
 	const struct obstacles *obstacles;
+	const struct network *network;
 	const struct own_watchdog *watchdog;
 	const struct resources *resources;
 

@@ -277,6 +277,7 @@ static void write_nodes(const struct api *api, ha_time now, struct board *b)
 		b->nodes[n].off_disk =
 			api->off_disk_since[n].us && ha_time_since(now, api->off_disk_since[n]) >=
 							     config->quorum_disk.timeout_us;
+		b->nodes[n].network = api->network->nodes[n];
 		write_fence_failure(api, config->nodes[n].name, &b->nodes[n]);
 	}
 	for (b->n_devices = 0; (device = fencing_device(api->fencing, b->n_devices));)

@@ -4,9 +4,16 @@
 #include "util/clock.h"
 
 #include <stdio.h>
+#include <string.h>
 
 /* A node that returns causes several events: one for itself, and two for each link. */
 #define SAME_RETURN_US USEC_PER_SEC
+
+/* Each run of the daemon, and each `server start`, reports the node's problems from the start. */
+static bool resets_problems(const struct event *event)
+{
+	return event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED;
+}
 
 /* ---- announcements ---- */
 
@@ -53,6 +60,8 @@ void network_note_event(struct network *network, const struct event *event)
 	ha_time now;
 	size_t n;
 
+	if (resets_problems(event))
+		memset(&network->reported, 0, sizeof network->reported);
 	if (!network->net || !describe_return(network, event, reason))
 		return;
 	now = clock_boot();
@@ -72,4 +81,141 @@ void network_report_gateways(struct network *network)
 		(void)snprintf(text, sizeof text, "%s on %s", gateway.address, gateway.interface);
 		host_say(network->host, EVENT_GATEWAY_RECOVERED, gateway.silent_us, 0, text);
 	}
+}
+
+/* ---- problems of this node ---- */
+
+/* Keeps the first finding of each kind. */
+#define NOTE(found, kind, ...)                                                             \
+	do {                                                                               \
+		if (!(found)->text[kind][0])                                               \
+			(void)snprintf((found)->text[kind], EVENT_TEXT_SIZE, __VA_ARGS__); \
+	} while (0)
+
+static void check_bonds(const struct net *net, int interface, struct network_problems *found)
+{
+	struct net_bond bond;
+
+	if (!net_find_weak_bond(net, interface, &bond))
+		return;
+	if (bond.working < bond.ports)
+		NOTE(found, NETWORK_BOND_PORT_FAILED, "port %s of bond %s is down (%u of %u work)",
+		     bond.failed_port, bond.name, bond.working, bond.ports);
+	else
+		NOTE(found, NETWORK_BOND_SINGLE_PORT, "bond %s has %s port", bond.name,
+		     bond.ports ? "only one" : "no");
+}
+
+/* A lost carrier is not reported here: its cause is outside the node, and the link is shown down. */
+static void check_link(struct network *network, uint8_t link, int interface,
+		       struct network_problems *found)
+{
+	char *name = network->link_interfaces[link];
+
+	if (net_interface_is_up(network->net, interface, name) || !name[0])
+		return;
+	if (interface || net_link_fault(network->net, name))
+		NOTE(found, NETWORK_INTERFACE_DOWN, "interface %s of link %u was taken down", name,
+		     link + 1U);
+	else
+		NOTE(found, NETWORK_INTERFACE_DOWN, "the address of link %u was removed from %s",
+		     link + 1U, name);
+}
+
+static void check_heartbeat_links(struct network *network, struct network_problems *found)
+{
+	const struct config *config = network->host->config;
+	const struct node_config *self = &config->nodes[network->host->self];
+	int interfaces[LINKS_MAX];
+	char device[NET_DEVICE_SIZE];
+
+	for (uint8_t k = 0; k < config->n_links; k++) {
+		interfaces[k] = net_interface_by_address(network->net, &self->link[k]);
+		if (self->link[k].ss_family == AF_UNSPEC)
+			continue;
+		check_link(network, k, interfaces[k], found);
+		check_bonds(network->net, interfaces[k], found);
+		for (uint8_t i = 0; i < k; i++)
+			if (net_find_shared_device(network->net, interfaces[i], interfaces[k],
+						   device))
+				NOTE(found, NETWORK_SHARED_DEVICE,
+				     "heartbeat links %u and %u share device %s", i + 1U, k + 1U,
+				     device);
+	}
+}
+
+static bool may_host(const struct host *host, uint16_t group)
+{
+	const struct group_config *config = &host->config->groups[group];
+
+	return memchr(config->nodes, host->self, config->n_nodes) != NULL;
+}
+
+static void check_client_interfaces(const struct network *network, struct network_problems *found)
+{
+	const struct config *config = network->host->config;
+	struct net_place place;
+
+	if (!net_has_bonds(network->net))
+		return;
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct net_fip_config *fip = config->resources[i].fip;
+
+		if (!fip || !may_host(network->host, config->resources[i].group))
+			continue;
+		if (net_fip_place(network->net, fip, &place) >= 0)
+			check_bonds(network->net, place.link, found);
+		for (char **uplink = fip->uplinks; uplink && *uplink; uplink++)
+			check_bonds(network->net, net_interface_by_name(network->net, *uplink),
+				    found);
+	}
+}
+
+void network_check(struct network *network)
+{
+	struct network_problems found = {0};
+	struct net_gateway gateway;
+
+	check_heartbeat_links(network, &found);
+	check_client_interfaces(network, &found);
+	if (net_find_silent_gateway(network->net, clock_boot(), &gateway))
+		NOTE(&found, NETWORK_GATEWAY_SILENT, "gateway %s on %s does not answer",
+		     gateway.address, gateway.interface);
+	for (unsigned int kind = 0; kind < NETWORK_PROBLEM_COUNT_; kind++) {
+		char *before = network->reported.text[kind];
+		const char *now = found.text[kind];
+
+		if (strcmp(before, now) == 0)
+			continue;
+		host_say(network->host, now[0] ? EVENT_NETWORK_PROBLEM : EVENT_NETWORK_RESTORED,
+			 kind, 0, now[0] ? now : before);
+		memcpy(before, now, EVENT_TEXT_SIZE);
+	}
+}
+
+/* ---- problems of all nodes ---- */
+
+void network_hear_event(struct network *network, const struct event *event)
+{
+	struct network_problems *problems;
+
+	if (event->origin >= NODES_MAX)
+		return;
+	problems = &network->nodes[event->origin];
+	if (resets_problems(event))
+		memset(problems, 0, sizeof *problems);
+	if (event->arg[0] >= NETWORK_PROBLEM_COUNT_) /* a later version may know more kinds */
+		return;
+	if (event->id == EVENT_NETWORK_PROBLEM)
+		memcpy(problems->text[event->arg[0]], event->text, EVENT_TEXT_SIZE);
+	else if (event->id == EVENT_NETWORK_RESTORED)
+		problems->text[event->arg[0]][0] = '\0';
+}
+
+void network_recall(struct network *network, struct store *store)
+{
+	const struct event_record *record = store_event_after(store, 0);
+
+	for (; record; record = store_event_after(store, record->number))
+		network_hear_event(network, &record->event);
 }

@@ -2,15 +2,22 @@
 #ifndef HF_AGENT_MACHINE_NETWORK_H
 #define HF_AGENT_MACHINE_NETWORK_H
 
-/* Decides when floating IPs are announced again (docs/networks.md). */
+/* Decides when floating IPs are announced again, and reports problems of this node's interfaces to
+ * all nodes, by events (docs/networks.md). */
 
 #include "agent/machine/kernel.h"
+#include "include/board.h"
+#include "include/store.h"
 
 struct network {
 	struct host *host;
 	struct net *net;
 	const struct kernel_path *kernel;
 	ha_time reannounced_at; /* of the last EVENT_FIPS_REANNOUNCED */
+	/* the interface on which the address of each heartbeat link was last seen; "": never */
+	char link_interfaces[LINKS_MAX][NET_DEVICE_SIZE];
+	struct network_problems reported;	  /* by this node, in its current incarnation */
+	struct network_problems nodes[NODES_MAX]; /* according to the events of all nodes */
 };
 
 /* Borrows all arguments. From now on `net` announces only while this node has a lease. */
@@ -20,5 +27,12 @@ void network_init(struct network *network, struct host *host, struct net *net,
 void network_note_event(struct network *network, const struct event *event);
 /* Records an event for each gateway that has answered late. Called after net_dispatch(). */
 void network_report_gateways(struct network *network);
+
+/* Records an event for each problem of this node that has begun, changed or ended. No I/O. */
+void network_check(struct network *network);
+/* Called with the events of all nodes, in their order. */
+void network_hear_event(struct network *network, const struct event *event);
+/* Does that with the stored events, when the daemon starts. */
+void network_recall(struct network *network, struct store *store);
 
 #endif

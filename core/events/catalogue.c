@@ -128,6 +128,10 @@ static const struct event_info rows[] = {
 	{EVENT_GATEWAY_RECOVERED, EVENT_NOTICE, "gateway-recovered", {"time without an answer"},
 	 "the gateway{named} answered {origin} only after {0time}. Clients may not have reached "
 	 "the floating IPs there meanwhile; they are announced again"},
+	{EVENT_NETWORK_PROBLEM, EVENT_WARNING, "network-problem", {"kind of problem"},
+	 "{origin} has a network problem{text}. For advice: holdfast status"},
+	{EVENT_NETWORK_RESTORED, EVENT_NOTICE, "network-restored", {"kind of problem"},
+	 "a network problem of {origin} has ended{text}"},
 	{EVENT_NODE_HEARD, EVENT_NOTICE, "node-heard", {"incarnation"},
 	 "node {node} is reachable{text}"},
 	{EVENT_NODE_SILENT, EVENT_WARNING, "node-silent",

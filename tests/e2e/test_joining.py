@@ -144,6 +144,20 @@ def test_setup_and_join(use_cluster):
 
 
 @pytest.mark.slow
+def test_setup_skips_link_on_same_device(use_cluster):
+    """The second network of n2 is stacked on its first interface, like a VLAN on a bond."""
+    c = use_cluster(Machines(links=2))
+    c.make_net()
+    c.ip('n2', 'addr flush dev eth1', 'link add mv0 link eth0 up type macvlan',
+         'addr add 10.1.0.2/24 dev mv0')
+    setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')
+    joined = c.begin_join('n2', *c.command())
+    check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup'))
+    said = c.said('n1', 'setup')
+    check('mv0 of n2 is not used for heartbeats' in said and '10.1.0.2' not in said, said)
+
+
+@pytest.mark.slow
 def test_setup_refusals(use_cluster):
     """Whatever is wrong with a join, both sides say what to do, nothing is written, and the next code works."""
     c = use_cluster(Machines())

@@ -104,6 +104,12 @@ story of most members only the kernels are left: they keep what runs, and can de
 
 define link $bits between $a and $b is down: set $a.links_down[$b]=$bits $b.links_down[$a]=$bits
 
+story a failed port of a bond degrades the cluster, but a shared device is only a warning
+	five nodes; set n1.network[NETWORK_SHARED_DEVICE]="heartbeat links 1 and 2 share device bond0"
+	it is HEALTHY
+	set n1.network[NETWORK_BOND_PORT_FAILED]="port eth1 of bond bond0 is down"
+	it is DEGRADED with "node n1: port eth1 of bond bond0 is down. Check the cable"
+
 story links
 	five nodes; link 1 between n0 and n1 is down
 	it is DEGRADED with "link 1 between n0 and n1 is down"

@@ -171,6 +171,52 @@ BARE_TEST(many)
 	       start_us / 1000, stop_us / 1000);
 }
 
+/* Since the last call; includes those that did not fit into the sniffer's buffer. */
+static unsigned int packets_on_wire(const struct world *w)
+{
+	struct tpacket_stats stats;
+	socklen_t size = sizeof stats;
+
+	assert_int_equal(getsockopt(w->sniffer, SOL_PACKET, PACKET_STATISTICS, &stats, &size), 0);
+	return stats.tp_packets;
+}
+
+/* A flapping link asks for a new series ten times a second. The clock is simulated. */
+BARE_TEST(announcements_are_rate_limited)
+{
+	const unsigned int addresses = 256, seconds = 6, ticks_per_second = 50;
+	unsigned int steps[256] = {0};
+	bool repeated[256] = {false};
+	ha_time now;
+
+	shell("ip addr add 10.0.0.1/16 dev left");
+	for (uint16_t i = 0; i < addresses; i++)
+		assert_int_equal(try_start(w, i, FIP(one_of_many(i))), 0);
+	add_started(w);
+	now = clock_boot();
+	(void)packets_on_wire(w);
+	for (unsigned int tick = 0; tick < seconds * ticks_per_second; tick++) {
+		now = ha_time_add(now, USEC_PER_SEC / ticks_per_second);
+		if (tick % 5 == 0)
+			(void)net_announce(w->net, now);
+		while (ha_time_reached(net_deadline(w->net), now)) {
+			net_dispatch(w->net, now);
+			take_events(w);
+		}
+		for (size_t i = 0; i < addresses; i++) {
+			unsigned int step = w->net->fips[i].announce_step;
+
+			repeated[i] |= tick > 3 * ticks_per_second && step > steps[i];
+			steps[i] = step;
+		}
+	}
+	/* The exempt second form of ARP, the burst, the rate, and the kernel's own IPv6 traffic. */
+	assert_in_range(packets_on_wire(w), 500 * seconds,
+			2 * addresses + 1024 + 500 * seconds + 50);
+	for (size_t i = 0; i < addresses; i++)
+		assert_true(repeated[i]); /* none has starved */
+}
+
 /* Nobody's clients wait for what only some hosts need: the other form of an announcement. */
 FIP_TEST(told_first)
 {

@@ -90,6 +90,26 @@ TEST(links)
 			    "10.0.0.1-10.0.0.2");
 }
 
+TEST(links_on_one_device)
+{
+	json_t *json;
+
+	(void)links("a=10.0.0.1/24 b=10.1.0.1/24 c=10.2.0.1/24",
+		    "bond0=10.0.0.2/24 bond0.10=10.1.0.2/24 c=10.2.0.2/24", "10.0.0.1", "10.0.0.2");
+	assert_int_equal(plan.n_links, 3);
+	assert_string_equal(plan.skipped, "");
+
+	/* The second machine reports it through the protocol of `holdfast join`. */
+	plan.node[1].address[0].shares = plan.node[1].address[1].shares = 0x3;
+	json = machine_print(&plan.node[1]);
+	assert_int_equal(machine_parse(json, &plan.node[1]), 0);
+	json_decref(json);
+	assert_int_equal(plan_links(&plan), 0);
+	assert_int_equal(plan.n_links, 2);
+	assert_string_equal(plan_link(&plan, 1, 1), "10.2.0.2");
+	assert_non_null(strstr(plan.skipped, "bond0.10 of n2"));
+}
+
 /* What is written is accepted, and says what was planned. */
 TEST(config)
 {

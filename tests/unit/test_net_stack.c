@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Bonds and VLANs, which not every test kernel has, from messages in the kernel's format.
+ * tests/lab/test_vm_bond.py uses the real drivers. */
+#include "net/internal.h"
+#include "tests/unit/test.h"
+
+#include <linux/if_link.h>
+#include <linux/rtnetlink.h>
+#include <net/if.h>
+#include <netlink/msg.h>
+
+enum { ETH0 = 2, ETH1, ETH2, BOND0, VLAN10, BR0, OTHER_A, OTHER_B };
+enum { MII_UP, MII_FAIL, MII_DOWN, MII_BACK };
+
+struct device {
+	int index;
+	const char *name, *kind, *master_kind;
+	uint32_t master, link, vxlan_link;
+	bool no_carrier, in_other_namespace;
+	uint8_t mii;
+};
+
+static struct net net;
+
+static void put_info(struct nl_msg *msg, const struct device *d)
+{
+	struct nlattr *info = nla_nest_start(msg, IFLA_LINKINFO), *data;
+
+	if (d->kind)
+		assert_int_equal(nla_put_string(msg, IFLA_INFO_KIND, d->kind), 0);
+	if (d->vxlan_link) {
+		data = nla_nest_start(msg, IFLA_INFO_DATA);
+		assert_int_equal(nla_put_u32(msg, IFLA_VXLAN_LINK, d->vxlan_link), 0);
+		nla_nest_end(msg, data);
+	}
+	if (d->master_kind) {
+		assert_int_equal(nla_put_string(msg, IFLA_INFO_SLAVE_KIND, d->master_kind), 0);
+		data = nla_nest_start(msg, IFLA_INFO_SLAVE_DATA);
+		assert_int_equal(nla_put_u8(msg, IFLA_BOND_SLAVE_MII_STATUS, d->mii), 0);
+		nla_nest_end(msg, data);
+	}
+	nla_nest_end(msg, info);
+}
+
+static void report(const struct device *d)
+{
+	struct nl_msg *msg = nlmsg_alloc_simple(RTM_NEWLINK, 0);
+	struct ifinfomsg body = {.ifi_index = d->index,
+				 .ifi_flags =
+					 IFF_UP | (d->no_carrier ? 0 : IFF_RUNNING | LOWER_UP)};
+	struct net_link link;
+
+	assert_int_equal(nlmsg_append(msg, &body, sizeof body, NLMSG_ALIGNTO), 0);
+	assert_int_equal(nla_put_string(msg, IFLA_IFNAME, d->name), 0);
+	if (d->master)
+		assert_int_equal(nla_put_u32(msg, IFLA_MASTER, d->master), 0);
+	if (d->link)
+		assert_int_equal(nla_put_u32(msg, IFLA_LINK, d->link), 0);
+	if (d->in_other_namespace)
+		assert_int_equal(nla_put_u32(msg, IFLA_LINK_NETNSID, 0), 0);
+	put_info(msg, d);
+	assert_int_equal(netlink_parse_link(nlmsg_hdr(msg), &link), 0);
+	assert_true(table_put_link(&net.table, &link) >= 0);
+	nlmsg_free(msg);
+}
+#define REPORT(i, ...)	  report(&(struct device){.index = i, .name = __VA_ARGS__})
+#define PORT_OF(i, kind_) .master = i, .master_kind = kind_
+
+/* br0 - bond0.10 - bond0 - eth0 and eth1; eth2 stands alone. */
+static void build_stack(void)
+{
+	table_done(&net.table);
+	REPORT(ETH0, "eth0", PORT_OF(BOND0, "bond"));
+	REPORT(ETH1, "eth1", PORT_OF(BOND0, "bond"));
+	REPORT(ETH2, "eth2");
+	REPORT(BOND0, "bond0", .kind = "bond");
+	REPORT(VLAN10, "bond0.10", .kind = "vlan", .link = BOND0, PORT_OF(BR0, "bridge"));
+	REPORT(BR0, "br0", .kind = "bridge");
+}
+
+static const char *shared(int a, int b)
+{
+	static char name[NET_DEVICE_SIZE];
+
+	return net_find_shared_device(&net, a, b, name) ? name : "none";
+}
+
+TEST(shared_devices)
+{
+	build_stack();
+	assert_string_equal(shared(BOND0, VLAN10), "bond0");
+	assert_string_equal(shared(BR0, BOND0), "bond0");
+	assert_string_equal(shared(ETH2, ETH2), "eth2");
+	assert_string_equal(shared(BR0, ETH2), "none");
+	assert_string_equal(shared(0, 0), "none");
+	REPORT(OTHER_A, "vx0", .kind = "vxlan", .vxlan_link = ETH2);
+	assert_string_equal(shared(OTHER_A, ETH2), "eth2");
+}
+
+TEST(what_is_no_common_device)
+{
+	build_stack();
+	REPORT(OTHER_A, "veth0", .kind = "veth", .link = ETH2); /* its peer */
+	assert_string_equal(shared(OTHER_A, ETH2), "none");
+	REPORT(OTHER_A, "red0", PORT_OF(ETH2, "vrf"));
+	assert_string_equal(shared(OTHER_A, ETH2), "none");
+	REPORT(OTHER_A, "mv0", .kind = "macvlan", .link = ETH2, .in_other_namespace = true);
+	assert_string_equal(shared(OTHER_A, ETH2), "none");
+	REPORT(OTHER_B, "mv1", .kind = "macvlan", .link = ETH2, .in_other_namespace = true);
+	assert_string_equal(shared(OTHER_A, OTHER_B), "(on the host)");
+}
+
+TEST(bond_loses_a_port)
+{
+	struct net_bond bond;
+
+	build_stack();
+	assert_true(net_has_bonds(&net));
+	assert_false(net_find_weak_bond(&net, BR0, &bond));
+
+	REPORT(ETH1, "eth1", PORT_OF(BOND0, "bond"), .no_carrier = true);
+	assert_true(net_find_weak_bond(&net, BR0, &bond));
+	assert_string_equal(bond.name, "bond0");
+	assert_string_equal(bond.failed_port, "eth1");
+	assert_int_equal(bond.ports, 2);
+	assert_int_equal(bond.working, 1);
+	assert_false(net_find_weak_bond(&net, ETH2, &bond));
+
+	/* The ARP monitor fails a port that has a carrier. */
+	REPORT(ETH1, "eth1", PORT_OF(BOND0, "bond"), .mii = MII_DOWN);
+	assert_true(net_find_weak_bond(&net, BOND0, &bond));
+	REPORT(ETH1, "eth1", PORT_OF(BOND0, "bond"), .mii = MII_UP);
+	assert_false(net_find_weak_bond(&net, BOND0, &bond));
+
+	REPORT(ETH1, "eth1");
+	assert_true(net_find_weak_bond(&net, BOND0, &bond));
+	assert_int_equal(bond.ports, 1);
+	assert_string_equal(bond.failed_port, "");
+}
