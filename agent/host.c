@@ -3,7 +3,33 @@
 
 #include "util/clock.h"
 
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+/* Packages hand over after each upgrade. If this daemon still runs, the installed version has
+ * probably refused its state, and would start cold. */
+static bool is_executable_replaced(void)
+{
+	char path[PATH_MAX] = "";
+
+	return readlink("/proc/self/exe", path, sizeof path - 1) > 0 && strstr(path, " (deleted)");
+}
+
+const char *host_restart_obstacle(const struct host *host)
+{
+	if (!getenv("INVOCATION_ID"))
+		return "holdfastd has to restart for this, but systemd does not run it here";
+	if (is_executable_replaced())
+		return "holdfastd has to restart for this, but an upgrade is pending here. First "
+		       "run: holdfastd --hand-over";
+	if (core_lease_needs_daemon(host->core))
+		return "holdfastd has to restart for this, and groups could stop while the other "
+		       "node is unreachable";
+	return NULL;
+}
 
 struct event host_event(const struct host *host, enum event_id id)
 {

@@ -57,6 +57,9 @@ struct host {
 		__attribute__((format(printf, 2, 3)));
 };
 
+/* Why holdfastd cannot restart itself now without stopping groups (static text); NULL: it can. */
+const char *host_restart_obstacle(const struct host *host);
+
 /* An event of this node and about it, to be filled in. */
 struct event host_event(const struct host *host, enum event_id id);
 /* Records one that has only numbers and a text, which is cut where it is too long. */

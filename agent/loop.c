@@ -429,6 +429,22 @@ static void step_now(struct agent *agent, const struct core_event *event)
 	step_queued(agent);
 }
 
+/* This node of a pair runs without its peer (K16a). If both stop cleanly, the next start is one of
+ * the whole cluster, which waits for both. */
+static bool misses_peer(const struct agent *agent, const struct core_self_info *self, ha_time now)
+{
+	struct core_peer_info peer;
+
+	if (!self->alone || !self->warm)
+		return false;
+	for (uint8_t n = 0; agent->leaving && n < agent->host.config->n_nodes; n++) {
+		core_peer_info(agent->host.core, n, now, &peer);
+		if (n != agent->host.self && peer.state == PEER_LEFT)
+			return false;
+	}
+	return true;
+}
+
 /* Steps everything queued, and what comes of it, until nothing is left. */
 static void step_settle(struct agent *agent)
 {
@@ -454,6 +470,9 @@ static void step_settle(struct agent *agent)
 				    ? RESUME_TAKES_PART
 			    : self.mode == NODE_MODE_STOPPED ? RESUME_STOPPED
 							     : RESUME_STOPS);
+	if (self.quorate) /* a view that has just lapsed says nothing about the peer */
+		resume_note_alone(agent->resume,
+				  misses_peer(agent, &self, now) ? now : HA_TIME_ZERO);
 	publish(&agent->host);
 	api_progress(&agent->api, now);
 }

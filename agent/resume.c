@@ -23,6 +23,8 @@
 #define FORM_MAX  (64U << 20)
 #define TIMES_MAX 3 /* so many successors in a row */
 #define TIMES_US  (600 * USEC_PER_SEC)
+/* A start so soon after a clean stop is a restart of this node, not one of the whole cluster. */
+#define RESTART_US (5 * USEC_PER_SEC)
 /* The version of what the core's fields mean, where their names do not tell: no agent goes on with
  * a core of another version. A new field must mean with 0 what was so without it. */
 #define MEANING 1
@@ -59,6 +61,7 @@ struct head {
 	uint8_t handed;	  /* its agent has ended for the next one */
 	uint8_t stopped;  /* enum resume_stopped */
 	uint64_t text;	  /* text_hash() of the configuration in force; 0: not known */
+	ha_time alone_at; /* last seen without the peer of a pair; ZERO: not, or an older build */
 };
 
 struct resume {
@@ -412,6 +415,20 @@ bool resume_was_stopped(const struct resume *resume)
 	return head->magic == MAGIC && head->boot && head->boot == boot_id() && head->stopped;
 }
 
+void resume_note_alone(struct resume *resume, ha_time at)
+{
+	resume->head->alone_at = at;
+}
+
+bool resume_was_alone(const struct resume *resume)
+{
+	const struct head *head = resume->head;
+
+	return head->magic == MAGIC && head->boot && head->boot == boot_id() &&
+	       head->alone_at.us &&
+	       (head->life != LIFE_ENDED || ha_time_since(clock_boot(), head->alone_at) < RESTART_US);
+}
+
 void resume_end(struct resume *resume)
 {
 	if (resume)
@@ -506,4 +523,21 @@ const char *resume_look(const char *run_directory, struct resume_left *ret)
 				    .stopped = head.stopped == RESUME_STOPPED};
 	memcpy(ret->mismatch, mismatch, strlen(mismatch) + 1);
 	return refusal(&head, ret->mismatch);
+}
+
+bool resume_needs_daemon(const char *run_directory)
+{
+	_cleanup_close_ int fd = open_file(run_directory, O_RDONLY);
+	_cleanup_free_ struct core *core = NULL;
+	char mismatch[RESUME_REASON_SIZE];
+	struct head head;
+
+	if (fd < 0 || !read_all(fd, &head, sizeof head, 0))
+		return false;
+	if (head.types != head_of_build().types) {
+		core = read_other(fd, &head, mismatch);
+		return core && core_lease_needs_daemon(core);
+	}
+	core = malloc(core_size());
+	return core && read_all(fd, core, core_size(), HEAD_SIZE) && core_lease_needs_daemon(core);
 }

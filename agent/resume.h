@@ -60,6 +60,11 @@ void resume_note_stopped(struct resume *resume, enum resume_stopped stopped);
 /* Since the machine has started: the last agent had stopped everything when it ended, and nobody
  * had told it to. */
 bool resume_was_stopped(const struct resume *resume);
+/* At `at` this node of a pair had a view without its peer. HA_TIME_ZERO: it has none now. */
+void resume_note_alone(struct resume *resume, ha_time at);
+/* The previous daemon died in that state, or has just stopped in it (K16a). Call this before
+ * resume_end(). */
+bool resume_was_alone(const struct resume *resume);
 /* This agent ends by itself: nothing is left behind. */
 void resume_end(struct resume *resume);
 /* The core goes with it. */
@@ -94,5 +99,7 @@ struct resume_left {
 };
 /* NULL: an agent of this build could go on where that one is. Else why not; "": none runs. */
 _must_check_ const char *resume_look(const char *run_directory, struct resume_left *ret);
+/* core_lease_needs_daemon() of the running daemon; false if its state cannot be read. */
+bool resume_needs_daemon(const char *run_directory);
 
 #endif

@@ -376,6 +376,7 @@ static int begin(struct agent *agent, const struct durable_state *state)
 {
 	_cleanup_free_ struct core_config *config = calloc(1, sizeof *config);
 	struct core_self_info info;
+	bool was_alone;
 	int r;
 
 	if (!config)
@@ -387,6 +388,7 @@ static int begin(struct agent *agent, const struct durable_state *state)
 	if (!agent->resume)
 		return -ENOMEM;
 	agent->api.core_fd = resume_fd(agent->resume);
+	was_alone = resume_was_alone(agent->resume);
 	agent->resumed = go_on(agent, config, state);
 	r = agent->resumed ? 0 : leftover_find(agent);
 	if (r >= 0)
@@ -402,6 +404,8 @@ static int begin(struct agent *agent, const struct durable_state *state)
 		resource_resume(agent);
 	else
 		resource_look(agent);
+	if (was_alone && !agent->resumed && !agent->stays_stopped)
+		agent->host.post(&agent->host, &(struct core_event){.type = CORE_EVENT_WAS_ALONE});
 	if (agent->stays_stopped)
 		agent->host.post(&agent->host,
 				 &(struct core_event){.type = CORE_EVENT_STAY_STOPPED});

@@ -56,6 +56,36 @@ bool alone_is_enough(const struct core *c)
 	       (is_reached(c) && (!other->heard || is_idle(other)));
 }
 
+/* The peer is known to be stopped or off. */
+static bool needs_no_arbiter(const struct core *c)
+{
+	return has_left(other_node(c)) || is_confirmed_off(c);
+}
+
+/* A lease that needs no arbiter has nobody to renew it during a restart of holdfastd, and nobody
+ * waits for it to expire. So it lasts as long as a stalled daemon keeps its groups (K16a). */
+static uint64_t unattended_lease_us(const struct core *c)
+{
+	bool longer = c->cfg.kernel && c->cfg.stall_timeout_us > own(c)->lease_us;
+
+	return longer ? c->cfg.stall_timeout_us : own(c)->lease_us;
+}
+
+/* A peer that has returned waits only one ordinary lease before a takeover (A5). The long lease is
+ * therefore cut back in the step that first hears the peer, before a heartbeat says so (K16a). */
+ha_time alone_lease_limit(const struct core *c)
+{
+	if (!c->cfg.arbiter || (needs_no_arbiter(c) && !c->cluster.regroups))
+		return HA_TIME_NEVER;
+	return ha_time_max(c->quorum_until, ha_time_add(c->now, own(c)->lease_us));
+}
+
+bool core_lease_needs_daemon(const struct core *c)
+{
+	return alone_in_view(c) && c->lease_valid && !mode_is_empty(c) &&
+	       ha_time_since(c->lease_until, c->now) <= own(c)->lease_us;
+}
+
 /* Rule A3: the lease, by this agent's word. HA_TIME_ZERO: none. */
 ha_time alone_until(const struct core *c)
 {
@@ -63,8 +93,8 @@ ha_time alone_until(const struct core *c)
 
 	if (!c->cfg.arbiter || c->cluster.regroups)
 		return HA_TIME_ZERO;
-	if (has_left(other_node(c)) || is_confirmed_off(c))
-		from = c->now;
+	if (needs_no_arbiter(c))
+		return ha_time_add(c->now, unattended_lease_us(c));
 	if (!from.us || ha_time_reached(ha_time_add(from, own(c)->lease_us), c->now))
 		return HA_TIME_ZERO;
 	return ha_time_add(from, own(c)->lease_us);

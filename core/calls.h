@@ -27,6 +27,7 @@ uint32_t operation_next(struct core *c);
 /* ---- alone.c: two nodes with an arbiter ---- */
 bool alone_is_enough(const struct core *c); /* for a view (rule A3) */
 ha_time alone_until(const struct core *c);
+ha_time alone_lease_limit(const struct core *c);
 bool alone_in_view(const struct core *c);
 bool alone_is_overtaken(const struct core *c, const struct view *v);
 /* The first one from `epoch` on that is this node's (rule A4). */

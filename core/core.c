@@ -241,6 +241,10 @@ static void take_event(struct core *c, const struct core_event *event)
 	case CORE_EVENT_STAY_STOPPED:
 		told_to_stop(c, event);
 		break;
+	case CORE_EVENT_WAS_ALONE:
+		c->was_alone = c->cfg.arbiter;
+		todo(c, TODO_PLACE);
+		break;
 	case CORE_EVENT_MONITOR:
 		monitor_verdict(c, event);
 		break;

@@ -16,7 +16,7 @@ static ha_time held_until(const struct core *c)
 
 void core_self_info(const struct core *c, ha_time now, struct core_self_info *ret)
 {
-	ha_time warm_at = ha_time_add(c->started, c->cfg.startup_wait_us);
+	ha_time warm_at = ha_time_add(c->started, core_startup_wait_us(c));
 
 	*ret = (struct core_self_info){
 		.incarnation = own(c)->incarnation,

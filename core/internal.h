@@ -435,6 +435,7 @@ struct core {
 	bool leave;		      /* CORE_EVENT_LEAVE */
 	bool left;		      /* CORE_ACTION_LEFT was given */
 	bool startup_said;
+	bool was_alone; /* CORE_EVENT_WAS_ALONE */
 	ha_time stopping_since, stopped_at;
 	struct request_id come_request; /* that made this node come back */
 	bool stop_service;		/* a final action ended the service here (rule F1) */
@@ -595,6 +596,13 @@ static inline uint8_t core_other(const struct core *c)
 static inline bool core_is_second(const struct core *c)
 {
 	return c->self > core_other(c);
+}
+
+/* The wait only lets groups start on their preferred nodes (S2). It is pointless for a peer that
+ * the previous daemon had already found absent (K16a). */
+static inline uint64_t core_startup_wait_us(const struct core *c)
+{
+	return c->was_alone ? 0 : c->cfg.startup_wait_us;
 }
 
 static inline bool is_coordinator(const struct core *c)

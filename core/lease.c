@@ -275,7 +275,8 @@ static void judge_half(struct core *c)
 	todo(c, TODO_GROUPS);
 }
 
-/* Rule L3: a valid lease goes on by any grant. It never becomes shorter but by lease_end(). */
+/* Rule L3: a valid lease goes on by any grant. It never becomes shorter but by lease_end(), and
+ * when the peer of a pair returns (K16a). */
 static void extend_lease(struct core *c)
 {
 	ha_time until_by[NODES_MAX] = {{0}}, until;
@@ -290,6 +291,7 @@ static void extend_lease(struct core *c)
 	c->quorum_until = ha_time_max(c->quorum_until, until);
 	if (needs_half(c))
 		extend_by_half(c, until_by);
+	c->lease_until = ha_time_min(c->lease_until, alone_lease_limit(c));
 	judge_half(c);
 }
 

@@ -142,7 +142,7 @@ static bool synced(struct core *c)
 static bool is_warm(struct core *c)
 {
 	node_mask here = own(c)->installed.members;
-	ha_time until = ha_time_add(c->started, c->cfg.startup_wait_us);
+	ha_time until = ha_time_add(c->started, core_startup_wait_us(c));
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct peer *p = &c->peers[n];

@@ -41,6 +41,7 @@ enum core_event_type {
 	CORE_EVENT_SITE_WORD,	 /* what the other site says of itself */
 	CORE_EVENT_SITE_RECORD,	 /* answer to CORE_ACTION_SITE */
 	CORE_EVENT_STAY_STOPPED, /* first of all: stay stopped, as the killed agent was (O4) */
+	CORE_EVENT_WAS_ALONE,	 /* at a cold start: the last daemon ran without its peer (K16a) */
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -359,6 +360,9 @@ size_t core_size(void);
 struct core *core_place(struct core *core, void *memory);
 _must_check_ int core_resume(struct core *core, const struct core_config *config,
 			     const struct durable_state *durable);
+/* Whether this node of a pair runs resources under a lease that only its daemon can renew, by
+ * asking the arbiter. A hot restart may then interrupt them (K16a). Refers to the last step. */
+bool core_lease_needs_daemon(const struct core *core);
 
 /* The one door. Empties `actions` first; they are to be carried out in order. */
 void core_step(struct core *core, const struct core_event *event, ha_time now,

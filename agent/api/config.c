@@ -216,8 +216,8 @@ static const char *no_successor(const struct apply *a, const struct config *conf
 		return NULL; /* said when it begins */
 	if (apply_has_stopped(a->host))
 		return "";
-	if (!getenv("INVOCATION_ID"))
-		return "holdfastd has to restart for this, but systemd does not run it here";
+	if (host_restart_obstacle(a->host))
+		return host_restart_obstacle(a->host);
 	if (!a->lasts)
 		return "groups would stop: kernel support does not protect all floating IPs here";
 	r = apply_regroups(a->host, config);

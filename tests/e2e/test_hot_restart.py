@@ -9,6 +9,7 @@ import pytest
 
 import lib
 from lib import SETTLE, VIP, check, never_two, other, report, state_of
+from test_arbiter import GATEWAY, Pair
 from test_hostile import epochs
 from test_kernel import cluster, heir_answers, nothing_lost, ready
 
@@ -324,3 +325,47 @@ def test_unmappable_state(use_cluster):
     nothing_lost(c, w, since)
     c.kill_agent(owner)
     starts_cold(c, w, owner, reason)
+
+
+def test_pair_without_peer(use_cluster):
+    """Upgrades and kills while the peer is silent, and after it has stopped cleanly (K16a)."""
+    c = Pair()
+    c.extra = f'arbiter = "{GATEWAY}"; stall_timeout = "20s"; startup_wait = "10m";'
+    c.groups = cluster(nodes=2).groups
+    use_cluster(c.up())
+    owner, w = ready(c)
+    peer = other(c, owner)
+    hand_over = [f'{lib.BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/{owner}/conf']
+
+    def serves_alone():
+        status = c.status(owner)
+        return (status and status.get('view') and len(status['view']['members']) == 1
+                and w.answering(w.now() - 200000, w.now()) == [owner])
+
+    c.power_off(peer)
+    c.wait('the owner to serve alone', serves_alone)
+    refused = c.run_in(owner, *hand_over, check=False)
+    check(refused.returncode == 75 and 'did not stop cleanly' in refused.stderr, f'{refused}')
+    check(c.agents[owner].poll() is None, 'the old daemon has ended')
+
+    c.kill_agent(owner)
+    c.wait('the lease to expire', lambda: not w.answering(w.now() - 200000, w.now()))
+    since = w.now()
+    c.start(owner)
+    c.wait('the owner to serve again without startup_wait', serves_alone)
+    report(f'silent peer: served again {(w.replies(since)[0][0] - since) / 1000:.0f} ms after start')
+
+    c.boot(peer)
+    c.wait_stable()
+    c.cli(owner, 'server', 'stop', peer, '--yes', '--wait')
+    c.power_off(peer)
+    c.wait('the owner to serve alone', serves_alone)
+    since = w.now()
+    order = c.spawn(owner, hand_over, 'hand-over.log')
+    c.wait('the old daemon to exit', lambda: c.agents[owner].poll() is not None)
+    time.sleep(1)  # longer than an ordinary lease
+    c.start(owner)
+    check(order.wait() == 0, 'the upgrade failed')
+    kill_and_start(c, owner, 1)
+    check(len(c.events(owner, 'agent-resumed')) == 2, 'a start was cold')
+    nothing_lost(c, w, since)

@@ -39,6 +39,7 @@ static void carry_out(struct node *n, const struct core_action *a)
 {
 	struct core_event e = {0};
 	struct durable_state disk;
+	struct delegation delegation;
 	bool stuck;
 
 	switch ((unsigned int)a->type) {
@@ -62,6 +63,12 @@ static void carry_out(struct node *n, const struct core_action *a)
 		e.vector.vector = core_vector(n->core, n->now);
 		if (n->other)
 			take(n->other, &e);
+		break;
+	case CORE_ACTION_DELEGATE:
+		core_delegation(n->core, &delegation);
+		e.type = CORE_EVENT_TAKEN_BACK;
+		e.taken_back.number = delegation.number;
+		take(n, &e);
 		break;
 	case CORE_ACTION_ASK:
 		n->ask = *a;
@@ -161,6 +168,18 @@ static int start(struct pair *p, uint8_t i, bool remembers)
 	return r;
 }
 
+/* A hot restart. The caller has advanced the clock by the time without a daemon. */
+static void resume(struct pair *p, uint8_t i)
+{
+	struct node *n = &p->nodes[i];
+	struct durable_state disk;
+
+	core_durable(n->core, &disk);
+	assert_int_equal(core_resume(n->core, &n->config, &disk), 0);
+	n->ask.ask.operation = 0;
+	tick(n);
+}
+
 static void reconfigure(struct pair *p, uint8_t i)
 {
 	struct node *n = &p->nodes[i];
@@ -187,6 +206,7 @@ static struct core_group_info group(const struct pair *p, uint8_t i)
 	return info;
 }
 #define severity(p, i, id) event_severity(&(p)->nodes[i].last[id])
+#define needs_daemon(p, i) core_lease_needs_daemon((p)->nodes[i].core)
 
 static void story_end(bool failed)
 {

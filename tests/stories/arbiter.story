@@ -146,6 +146,48 @@ story of a later life of that node one word is enough (A3, X11)
 	start(n1,yes) = 0; n1 is heard by n0; wait 200ms
 	n1 is not heard; wait (TIMEOUT + LEASE); n0 waits
 
+# ---- a restart of holdfastd while the peer is off (K16a) ----
+
+define n0 serves and may stall for 5s
+	two nodes; configure kernel=yes stall_timeout_us=5s
+	both start and hear each other; only n0 serves; not needs_daemon(n0)
+define n1 stops cleanly: n1 gets LEAVE; wait 2s; they lose each other
+define n1 is confirmed off
+	they lose each other; set n0.arbiter=no; n0 goes on for 2s
+	n0 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n1; n0 goes on for 3s
+define the daemon of n0 restarts after $time
+	set n0.now.us=(n0.now.us + $time); clear n0.last; call resume n0
+
+story the lease outlasts a restart while the peer is known to be out
+	for clean in yes no
+		n0 serves and may stall for 5s
+		if $clean: n1 stops cleanly
+		if not $clean: n1 is confirmed off
+		for time in 1..4
+			n0 goes on for 1100ms; not needs_daemon(n0)
+			the daemon of n0 restarts after 2s; n0 goes on for 100ms
+			n0 serves; n0 has no event LEASE_EXPIRED GROUP_STOPPING
+
+story the long lease is cut back as soon as the peer is heard again
+	for clean in yes no
+		n0 serves and may stall for 5s
+		if $clean: n1 stops cleanly
+		if not $clean: n1 is confirmed off
+		n0 goes on for 1s; n1 catches up with n0; start(n1,yes) = 0
+		n1 is heard by n0; wait 200ms; n1 is not heard
+		set n0.arbiter=no; n0 goes on for (LEASE + 1ms); n0 waits
+
+story a peer that is merely silent may be running, so the lease stays short
+	n0 serves and may stall for 5s; they lose each other; n0 goes on for 2s
+	n0 serves; needs_daemon(n0)
+	set n0.arbiter=no; n0 goes on for LEASE; n0 waits; not needs_daemon(n0)
+
+story a cold start does not wait for a peer that was absent, but still asks for the address
+	for result,does in NOBODY,serves ANSWERED,waits
+		two nodes; configure startup_wait_us=60s; start n0; n0 gets WAS_ALONE
+		the questions of n0 for the address get $result; the claims of n0 get $result
+		n0 goes on for LEASE; n0 waits; n0 goes on for 3s; n0 $does
+
 story an arbiter is for equal votes and leases (A1)
 	for setting in nodes[n1].votes=2 takeover=TAKEOVER_FENCE
 		two nodes; configure $setting; start(n0,no) = -EINVAL
