@@ -39,7 +39,7 @@ struct agent_options {
 struct resume;
 
 /* A descriptor that the loop waits for, and what is done about it within a turn. */
-#define LOOP_SOURCES 3
+#define LOOP_SOURCES 2
 struct loop_source {
 	struct agent *agent;
 	void (*serve)(struct agent *agent);

@@ -550,11 +550,6 @@ static void serve_net(struct agent *agent)
 	network_report_gateways(&agent->network);
 }
 
-static void serve_kernel(struct agent *agent)
-{
-	kernel_changed(&agent->kernel, clock_boot());
-}
-
 /* ---- the timer ---- */
 
 static bool life_is_due(const struct agent *agent, ha_time now)
@@ -946,7 +941,6 @@ static int add_descriptors(struct agent *agent)
 		void (*serve)(struct agent *agent);
 	} all[] = {
 		{net_fd(agent->net), AGENT_PRIORITY_NET, serve_net},
-		{kernel_fd(&agent->kernel), AGENT_PRIORITY_NET, serve_kernel},
 		{store_fd(agent->store), AGENT_PRIORITY_STORE, serve_store},
 	};
 	int r = 0;

@@ -49,6 +49,8 @@ struct kernel_interface {
 	int index;
 	char name[IF_NAMESIZE];
 	bool passage;	/* it carries no programs (struct kernel_link) */
+	bool deferred;	/* it carries none yet: hb_kernel_defer() */
+	ha_time seen_at; /* first */
 	int failure;	/* -errno: the programs are not both in force there, `problem` says why */
 	int told;	/* of `failure`: what hb_kernel_news() said last */
 	bool raised;	/* news: ours had to be put before those of others again */
@@ -78,6 +80,7 @@ struct hb_kernel {
 	unsigned int n_touched;
 	bool touched_more;
 	char news[8192];
+	struct hb_kernel_deferral deferral;
 	struct kernel_state *state; /* the map, shared with the programs */
 	uint64_t number;	    /* of the lease that the present generation is of */
 	bool numbered;		    /* `number` is set */
@@ -105,6 +108,8 @@ struct kernel_link {
 	/* Nothing ends or begins there: a port of a bridge, bond or switch, which carries the
 	 * programs for what is its own. */
 	bool passage;
+	bool veth;
+	bool container_port; /* a veth without an address other than link-local ones (K13a) */
 };
 struct kernel_links {
 	struct kernel_link *link;
@@ -123,6 +128,7 @@ struct kernel_hook {
 	int index;
 	char name[IF_NAMESIZE];
 	bool link_layer;
+	bool veth, container_port; /* as in struct kernel_link */
 	bool egress;
 };
 

@@ -105,6 +105,23 @@ static bool is_due(const struct hb_kernel *kernel, unsigned int place, int index
 	       is_touched(kernel, index);
 }
 
+void hb_kernel_defer(struct hb_kernel *kernel, const struct hb_kernel_deferral *deferral)
+{
+	kernel->deferral = *deferral;
+}
+
+/* A container runtime may still move a new veth away, or add an ingress qdisc to it, which our
+ * clsact qdisc would prevent (K13a). */
+static bool is_too_young(const struct hb_kernel *kernel, const struct kernel_link *link,
+			 const struct kernel_interface *i)
+{
+	for (unsigned int k = 0; k < kernel->deferral.n_except; k++)
+		if (kernel->deferral.except[k] == link->index)
+			return false;
+	return link->container_port && !link->passage &&
+	       ha_time_since(clock_boot(), i->seen_at) < kernel->deferral.us;
+}
+
 /* Returns how many had to be served anew; -errno: nothing was looked at. */
 static int walk(struct hb_kernel *kernel, bool all, char error[HB_ERROR_SIZE])
 {
@@ -120,12 +137,14 @@ static int walk(struct hb_kernel *kernel, bool all, char error[HB_ERROR_SIZE])
 		const struct kernel_link *link = &links.link[k];
 		const struct kernel_interface *was = find(&kernel->interfaces, k, link);
 		struct kernel_interface *i = &now.at[now.n++];
+		bool fresh = !was || was->deferred;
 
-		if (was)
-			*i = *was;
+		*i = was ? *was : (struct kernel_interface){.seen_at = clock_boot()};
 		i->index = link->index;
 		memcpy(i->name, link->name, sizeof i->name);
-		if (all || !was || was->passage != link->passage || is_due(kernel, k, link->index))
+		i->deferred = !all && fresh && is_too_young(kernel, link, i);
+		if (!i->deferred &&
+		    (all || fresh || i->passage != link->passage || is_due(kernel, k, link->index)))
 			put += serve(kernel, link, i);
 		i->passage = link->passage;
 	}
@@ -173,14 +192,36 @@ int hb_kernel_look(struct hb_kernel *kernel, char error[HB_ERROR_SIZE])
 	return r;
 }
 
+void hb_kernel_attach_fds(const struct hb_kernel *kernel, int ret[HB_KERNEL_ATTACH_FDS])
+{
+	_Static_assert(PROGRAM_COUNT_ + 1 == HB_KERNEL_ATTACH_FDS, "the programs and netlink");
+	memcpy(ret, kernel->program_fd, sizeof kernel->program_fd);
+	ret[PROGRAM_COUNT_] = kernel->news_fd;
+}
+
 /* ---- what the walks found ---- */
+
+static bool carries_programs(const struct kernel_interface *i)
+{
+	return !i->passage && !i->deferred && i->failure >= 0;
+}
+
+unsigned int hb_kernel_list(const struct hb_kernel *kernel, int *ret, unsigned int max)
+{
+	unsigned int n = 0;
+
+	for (unsigned int k = 0; k < kernel->interfaces.n && n < max; k++)
+		if (carries_programs(&kernel->interfaces.at[k]))
+			ret[n++] = kernel->interfaces.at[k].index;
+	return n;
+}
 
 unsigned int hb_kernel_interfaces(const struct hb_kernel *kernel)
 {
 	unsigned int n = 0;
 
 	for (unsigned int k = 0; k < kernel->interfaces.n; k++)
-		n += !kernel->interfaces.at[k].passage && kernel->interfaces.at[k].failure >= 0;
+		n += carries_programs(&kernel->interfaces.at[k]);
 	return n;
 }
 

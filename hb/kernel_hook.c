@@ -364,8 +364,11 @@ static bool is_there(const struct kernel_hook *hook)
 
 static struct kernel_hook kernel_hook_of(const struct kernel_link *link, bool egress)
 {
-	struct kernel_hook hook = {
-		.index = link->index, .link_layer = link->link_layer, .egress = egress};
+	struct kernel_hook hook = {.index = link->index,
+				   .link_layer = link->link_layer,
+				   .veth = link->veth,
+				   .container_port = link->container_port,
+				   .egress = egress};
 
 	memcpy(hook.name, link->name, sizeof hook.name);
 	return hook;
@@ -413,11 +416,19 @@ static int look(const struct kernel_hook *hook, __u32 known, struct kernel_seat 
 	return r == -EINVAL ? kernel_tc_look(hook, ret) : r;
 }
 
+/* On a kernel with tcx, a veth may have our filter at tc instead (K13a). */
+static bool has_tc_filter(const struct kernel_hook *hook, struct kernel_seat *ret)
+{
+	return kernel_tc_look(hook, ret) >= 0 && ret->id && check_two_ways(hook) != -ENOTUNIQ;
+}
+
 int kernel_hook_query(const struct kernel_hook *hook)
 {
-	struct kernel_seat seat;
+	struct kernel_seat seat, tc;
 	int r = look(hook, 0, &seat);
 
+	if (r >= 0 && seat.tcx && !seat.id && has_tc_filter(hook, &tc))
+		return (int)tc.id;
 	return r < 0 ? r : (int)seat.id;
 }
 
@@ -453,6 +464,54 @@ static int put(const struct kernel_hook *hook, const struct kernel_seat *seat,
 			 : kernel_tc_raise(hook, seat, programs->fd);
 }
 
+static int remove_ours(const struct kernel_hook *hook, const struct kernel_seat *seat)
+{
+	int r = seat->spare ? remove_seat(hook, seat, true) : 0;
+
+	return r >= 0 && seat->id ? remove_seat(hook, seat, false) : r;
+}
+
+/* Returns KERNEL_HOOK_..., or -errno. */
+static int attach_at(const struct kernel_hook *hook, const struct kernel_seat *seat,
+		     const struct kernel_programs *programs)
+{
+	int r = 0;
+
+	if (seat->spare) /* of an agent that was killed while it changed places */
+		r = remove_seat(hook, seat, true);
+	if (r >= 0 && seat->id == programs->id && seat->id && !seat->before)
+		return KERNEL_HOOK_KEPT;
+	if (r >= 0 && seat->id && seat->before && !programs->may_raise)
+		r = -EBUSY;
+	if (r >= 0)
+		r = put(hook, seat, programs);
+	if (r < 0)
+		return r;
+	return seat->id && seat->before ? KERNEL_HOOK_RAISED : KERNEL_HOOK_PUT;
+}
+
+/*
+ * Attaching at tcx, and deleting an interface with a program there, each wait for an RCU grace
+ * period under the rtnl lock. tc does neither, so a container port is filtered there, as long as no
+ * other program runs earlier at tcx and tc has room (K13a).
+ */
+static int attach_with_tcx(const struct kernel_hook *hook, const struct kernel_seat *tcx,
+			   const struct kernel_programs *programs)
+{
+	struct kernel_seat tc;
+	int r = -EOPNOTSUPP, removed = 0;
+
+	if (hook->container_port && !tcx->id && !tcx->before && kernel_tc_look(hook, &tc) >= 0)
+		r = attach_at(hook, &tc, programs);
+	if (r >= 0)
+		return r;
+	kernel_error_begin();
+	r = attach_at(hook, tcx, programs);
+	if (r >= 0 && hook->veth && has_tc_filter(hook, &tc))
+		removed = remove_ours(hook, &tc);
+	return removed < 0 ? removed : r;
+}
+
 int kernel_hook_attach(const struct kernel_hook *hook, const struct kernel_programs *programs,
 		       char error[HB_ERROR_SIZE])
 {
@@ -465,17 +524,8 @@ int kernel_hook_attach(const struct kernel_hook *hook, const struct kernel_progr
 			    r == -EEXIST ? "another program has the place of our packet filter"
 					 : "cannot read the packet filters",
 			    error);
-	if (seat.spare) /* of an agent that was killed while it changed places */
-		r = remove_seat(hook, &seat, true);
-	if (r >= 0 && seat.id == programs->id && seat.id && !seat.before)
-		return KERNEL_HOOK_KEPT;
-	if (r >= 0 && seat.id && seat.before && !programs->may_raise)
-		r = -EBUSY;
-	if (r >= 0)
-		r = put(hook, &seat, programs);
-	if (r < 0)
-		return fail(hook, r, "cannot attach our program", error);
-	return seat.id && seat.before ? KERNEL_HOOK_RAISED : KERNEL_HOOK_PUT;
+	r = seat.tcx ? attach_with_tcx(hook, &seat, programs) : attach_at(hook, &seat, programs);
+	return r < 0 ? fail(hook, r, "cannot attach our program", error) : r;
 }
 
 int kernel_hook_detach(const struct kernel_hook *hook, void *, char error[HB_ERROR_SIZE])
@@ -486,9 +536,9 @@ int kernel_hook_detach(const struct kernel_hook *hook, void *, char error[HB_ERR
 	kernel_error_begin();
 	if (r == -EEXIST) /* both handles are of others */
 		return 0;
-	if (r >= 0 && seat.spare)
-		r = remove_seat(hook, &seat, true);
-	if (r >= 0 && seat.id)
-		r = remove_seat(hook, &seat, false);
+	if (r >= 0)
+		r = remove_ours(hook, &seat);
+	if (r >= 0 && seat.tcx && has_tc_filter(hook, &seat))
+		r = remove_ours(hook, &seat);
 	return r < 0 ? fail(hook, r, "cannot detach our program", error) : 0;
 }

@@ -71,6 +71,16 @@ static bool is_passage(const struct rtattr *info)
 	return passage;
 }
 
+static bool is_veth(const struct rtattr *info)
+{
+	unsigned int left = (unsigned int)RTA_PAYLOAD(info);
+
+	for (const struct rtattr *a = RTA_DATA(info); RTA_OK(a, left); a = RTA_NEXT(a, left))
+		if (a->rta_type == IFLA_INFO_KIND)
+			return strcmp(RTA_DATA(a), "veth") == 0;
+	return false;
+}
+
 static int note_link(const struct nlmsghdr *m, void *arg)
 {
 	const struct ifinfomsg *info = NLMSG_DATA(m);
@@ -93,10 +103,45 @@ static int note_link(const struct nlmsghdr *m, void *arg)
 	for (const struct rtattr *a = IFLA_RTA(info); RTA_OK(a, left); a = RTA_NEXT(a, left)) {
 		if (a->rta_type == IFLA_IFNAME)
 			(void)snprintf(link->name, sizeof link->name, "%s", (char *)RTA_DATA(a));
-		else if (a->rta_type == IFLA_LINKINFO)
-			link->passage = is_passage(a);
+		if (a->rta_type != IFLA_LINKINFO)
+			continue;
+		link->passage = is_passage(a);
+		link->veth = link->container_port = is_veth(a);
 	}
 	return 0;
+}
+
+static int note_address(const struct nlmsghdr *m, void *arg)
+{
+	const struct ifaddrmsg *address = NLMSG_DATA(m);
+	struct kernel_links *links = arg;
+
+	if (m->nlmsg_type != RTM_NEWADDR ||
+	    (address->ifa_family == AF_INET6 && address->ifa_scope == RT_SCOPE_LINK))
+		return 0;
+	for (unsigned int i = 0; i < links->n; i++)
+		if (links->link[i].index == (int)address->ifa_index)
+			links->link[i].container_port = false;
+	return 0;
+}
+
+/* If the addresses cannot be read, no veth counts as a container port: that only costs time. */
+static void find_container_ports(struct kernel_links *links)
+{
+	const struct {
+		struct nlmsghdr header;
+		struct ifaddrmsg address;
+	} request = {.header = {.nlmsg_len = sizeof request,
+				.nlmsg_type = RTM_GETADDR,
+				.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP}};
+	int r = 0;
+
+	for (unsigned int i = 0; i < links->n; i++)
+		r = links->link[i].veth ? -EINTR : r;
+	for (int i = 0; i < DUMP_TRIES && r == -EINTR; i++)
+		r = kernel_dump(&request.header, note_address, links);
+	for (unsigned int i = 0; r < 0 && i < links->n; i++)
+		links->link[i].container_port = false;
 }
 
 void kernel_links_done(struct kernel_links *links)
@@ -128,6 +173,8 @@ int kernel_links_read(struct kernel_links *ret)
 	}
 	if (r < 0)
 		kernel_links_done(ret);
+	else
+		find_container_ports(ret);
 	return r;
 }
 

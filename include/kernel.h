@@ -64,6 +64,19 @@ bool hb_kernel_changed(struct hb_kernel *kernel);
 /* The next look is to include this interface. */
 void hb_kernel_touch(struct hb_kernel *kernel, int index);
 
+/* From now on hb_kernel_look() leaves a new container port alone for a while (K13a). */
+struct hb_kernel_deferral {
+	uint64_t us;
+	const int *except; /* interface indexes; the caller's, valid until the next call */
+	unsigned int n_except;
+};
+void hb_kernel_defer(struct hb_kernel *kernel, const struct hb_kernel_deferral *deferral);
+/* The descriptors that a forked child needs for the functions above. They stay owned by `kernel`. */
+#define HB_KERNEL_ATTACH_FDS 5
+void hb_kernel_attach_fds(const struct hb_kernel *kernel, int ret[HB_KERNEL_ATTACH_FDS]);
+
+/* Writes the indexes of at most `max` interfaces that carry both programs. Returns how many. */
+unsigned int hb_kernel_list(const struct hb_kernel *kernel, int *ret, unsigned int max);
 /* How many interfaces carried both programs at the last attach or look. */
 unsigned int hb_kernel_interfaces(const struct hb_kernel *kernel);
 

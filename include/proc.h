@@ -237,7 +237,7 @@ struct proc_child {
 	/* What the child does. `fd` is its end of a SOCK_SEQPACKET pair. It must not return. */
 	void (*run)(int fd, void *userdata);
 	void *userdata;
-	int keep[2];	   /* descriptors that stay open, besides the standard ones; 0: none */
+	int keep[5];	   /* descriptors that stay open, besides the standard ones; 0: none */
 	bool plain;	   /* begins with proc_reset() */
 	bool deaf;	   /* what a terminal or service manager sends is for us alone */
 	bool ends_with_us; /* killed; else it sees the end of its socket. Has its own session */

@@ -5,10 +5,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 
-#define KEPT 3
+#define KEPT ((int)(1 + sizeof((struct proc_child *)NULL)->keep / sizeof(int)))
 
 /* All but these and the standard ones. */
 static void close_others(int keep[KEPT])
@@ -42,6 +43,7 @@ void proc_set_deaf(bool deaf)
 
 static _Noreturn void become(const struct proc_child *child, pid_t parent, int fd)
 {
+	int keep[KEPT] = {fd};
 	sigset_t none;
 
 	if (child->plain)
@@ -56,7 +58,8 @@ static _Noreturn void become(const struct proc_child *child, pid_t parent, int f
 		if (setsid() < 0 || getppid() != parent)
 			_exit(1);
 	}
-	close_others((int[KEPT]){fd, child->keep[0], child->keep[1]});
+	memcpy(keep + 1, child->keep, sizeof child->keep);
+	close_others(keep);
 	child->run(fd, child->userdata);
 	_exit(1);
 }

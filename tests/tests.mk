@@ -169,6 +169,9 @@ bench-quorum: $(PROGRAMS) ## a quorum disk: heartbeats while it hangs, reads, wr
 bench-filter: $(B)/test/bench_filter ## what the kernel path costs other traffic (root): make bench-filter [ROUNDS=30]
 	$(needs) check
 	$(Q)$(B)/test/bench_filter
+bench-churn: $(PROGRAMS) ## what veth pairs that come and go cost the host and holdfastd (root): make bench-churn [PAIRS=20]
+	$(needs) check
+	$(Q)BUILD=$(B) tests/bench/churn $(PAIRS)
 bench-watch: $(B)/test/bench_watch ## what 5,000 checks of resources a minute cost beside their agents
 	$(needs) check
 	$(Q)$(B)/test/bench_watch
@@ -238,6 +241,6 @@ check-slow: ## the tests that check-all adds to check; run it after check
 	$(call check_suite,not slow)
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
-.PHONY: state-schema
+.PHONY: state-schema bench-churn
 .PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-redfish bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch
 .SECONDARY:

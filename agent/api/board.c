@@ -170,6 +170,7 @@ static void write_kernel(const struct api *api, ha_time now, struct board_kernel
 {
 	const struct hb_kernel *programs = api->kernel->programs;
 	struct hb_kernel_lease lease = {.valid = false};
+	const struct hb_kernel_problem *problem;
 	const char *name;
 
 	if (programs)
@@ -177,7 +178,7 @@ static void write_kernel(const struct api *api, ha_time now, struct board_kernel
 	to->on = programs != NULL;
 	to->refused = api->kernel->refused != 0;
 	to->lease_valid = lease.valid;
-	to->interfaces = programs ? hb_kernel_interfaces(programs) : 0;
+	to->interfaces = programs ? attacher_interfaces(api->kernel->attacher) : 0;
 	COPY_TEXT(to->reason, api->kernel->problem);
 	to->counts.n = to->n_programs = to->n_problems = 0;
 	for (unsigned int i = 0; (name = hb_kernel_count_name(i)); i++)
@@ -186,8 +187,8 @@ static void write_kernel(const struct api *api, ha_time now, struct board_kernel
 	       hb_kernel_program(programs, to->n_programs, &to->programs[to->n_programs]) >= 0)
 		to->n_programs++;
 	while (programs && to->n_problems < COUNT(to->problems) &&
-	       hb_kernel_problem(programs, to->n_problems, &to->problems[to->n_problems]) > 0)
-		to->n_problems++;
+	       (problem = attacher_problem(api->kernel->attacher, to->n_problems)))
+		to->problems[to->n_problems++] = *problem;
 	for (uint16_t g = 0; g < api->host->config->n_groups; g++)
 		to->enforces[g] = kernel_enforces_group(api->kernel, g);
 }

@@ -13,10 +13,7 @@
 #include <string.h>
 
 #define BPF_FOLDER "/sys/fs/bpf/"
-#define LOOK_US	   USEC_PER_SEC /* a look may wait for others who change interfaces */
-/* After word of a change: most come in swarms, and an interface that is made for a guest is a port
- * of its bridge a moment later. */
-#define SETTLE_US (50 * USEC_PER_MSEC)
+#define LOOK_US	   USEC_PER_SEC
 
 /* ---- start and end ---- */
 
@@ -69,6 +66,12 @@ static bool is_bearable(int r)
 	return r >= 0 || r == -ENOTUNIQ || r == -EBUSY || r == -EEXIST;
 }
 
+static int start_attacher(struct kernel_path *k)
+{
+	k->attacher = attacher_new(k->host, k->programs);
+	return k->attacher ? 0 : -ENOMEM;
+}
+
 int kernel_start(struct kernel_path *k)
 {
 	uint64_t began_us = clock_boot().us;
@@ -89,7 +92,7 @@ int kernel_start(struct kernel_path *k)
 	}
 	log_debug("kernel support took %" PRIu64 " us", clock_boot().us - began_us);
 	if (r >= 0)
-		return 0;
+		return start_attacher(k);
 	k->programs = hb_kernel_free(k->programs);
 	k->refused = r;
 	if (!k->problem[0])
@@ -115,34 +118,17 @@ int kernel_resume(struct kernel_path *k, uint64_t incarnation, ha_time until, ui
 	k->lease_number = number;
 	r = hb_kernel_attach(k->programs, error);
 	if (r < 0)
-		log_debug("%s", error); /* kernel_say() tells of each interface */
-	return 0;
-}
-
-/* What has changed about interfaces since the last time. */
-static void say_attached(struct kernel_path *k)
-{
-	unsigned int interfaces = hb_kernel_interfaces(k->programs);
-	struct hb_kernel_problem news;
-
-	if (interfaces != k->interfaces_said)
-		host_say(k->host, EVENT_KERNEL_PATH, interfaces, 0, "");
-	k->interfaces_said = interfaces;
-	while (hb_kernel_news(k->programs, &news) > 0) {
-		if (news.raised)
-			host_say(k->host, EVENT_KERNEL_FIRST, 0, 0, news.interface);
-		else if (news.error < 0)
-			host_say(k->host, EVENT_KERNEL_INTERFACE, (uint64_t)-news.error, 0,
-				 news.text);
-		else
-			host_say(k->host, EVENT_KERNEL_INTERFACE_OK, 0, 0, news.interface);
-	}
+		log_debug("%s", error); /* the attacher reports each interface */
+	r = start_attacher(k);
+	if (r < 0)
+		kernel_stop(k);
+	return r;
 }
 
 void kernel_say(struct kernel_path *k)
 {
 	if (k->programs)
-		say_attached(k);
+		host_say(k->host, EVENT_KERNEL_PATH, attacher_interfaces(k->attacher), 0, "");
 	if (!k->refused)
 		return;
 	log_warning("no kernel support: %s. If holdfastd hangs, floating IPs are not protected",
@@ -156,6 +142,7 @@ void kernel_stop(struct kernel_path *k)
 	/* rule K16: nobody is to wait for a lease that nobody is to go on with */
 	if (k->programs && k->lease_until.us)
 		hb_kernel_lease(k->programs, k->lease_number + 1, HA_TIME_ZERO, 0, 0);
+	k->attacher = attacher_free(k->attacher);
 	k->programs = hb_kernel_free(k->programs); /* what is attached stays: rule K10 */
 }
 
@@ -182,56 +169,29 @@ void kernel_set_keys(struct kernel_path *k, const struct hb_keys *keys)
 		hb_kernel_set_keys(k->programs, keys);
 }
 
-static int look(struct kernel_path *k, ha_time now)
-{
-	char error[HB_ERROR_SIZE] = "";
-	int r = hb_kernel_look(k->programs, error);
-
-	k->look_at = ha_time_add(now, LOOK_US);
-	if (r > 0)
-		k->interfaces_said = 0; /* also if others went meanwhile */
-	if (r < 0)
-		log_warning("%s", error[0] ? error : strerror(-r));
-	else
-		say_attached(k);
-	return r;
-}
-
-int kernel_fd(const struct kernel_path *k)
-{
-	return k->programs ? hb_kernel_fd(k->programs) : -1;
-}
-
-void kernel_changed(struct kernel_path *k, ha_time now)
-{
-	if (hb_kernel_changed(k->programs))
-		k->look_at = ha_time_min(k->look_at, ha_time_add(now, SETTLE_US));
-}
-
 ha_time kernel_deadline(const struct kernel_path *k)
 {
 	return k->programs ? k->look_at : HA_TIME_NEVER;
 }
 
-/* Where floating IPs are, or would go to, is looked at each time: tcx tells nobody of changes. */
-static void touch_used(struct kernel_path *k)
+/* Where floating IPs are, or would go to, is checked each time: tcx tells nobody of changes. */
+void kernel_dispatch(struct kernel_path *k, ha_time now)
 {
+	int links[RESOURCES_MAX];
 	struct net_place place;
+	unsigned int n = 0;
 
+	_Static_assert(RESOURCES_MAX <= ATTACHER_LINKS_MAX, "one order holds all");
+	if (!ha_time_reached(kernel_deadline(k), now))
+		return;
+	k->look_at = ha_time_add(now, LOOK_US);
 	for (uint16_t i = 0; i < k->host->config->n_resources; i++) {
 		const struct resource_config *r = &k->host->config->resources[i];
 
 		if (r->fip && net_fip_place(k->net, r->fip, &place) >= 0)
-			hb_kernel_touch(k->programs, place.link);
+			links[n++] = place.link;
 	}
-}
-
-void kernel_dispatch(struct kernel_path *k, ha_time now)
-{
-	if (!ha_time_reached(kernel_deadline(k), now))
-		return;
-	touch_used(k);
-	(void)look(k, now); /* told, and done again */
+	attacher_check(k->attacher, links, n);
 }
 
 /* ---- leases ---- */
@@ -270,15 +230,13 @@ void kernel_bell_heard(struct kernel_path *k)
 
 bool kernel_lease(struct kernel_path *k, const struct core_action *action)
 {
-	struct hb_kernel_problem problem;
-
 	k->lease_until = action->lease.until;
 	k->lease_number = action->lease.number;
 	if (!k->programs)
 		return false;
 	hb_kernel_lease(k->programs, action->lease.number, action->lease.until, action->lease.epoch,
 			action->lease.installed);
-	return hb_kernel_problem(k->programs, 0, &problem) <= 0;
+	return !attacher_problem(k->attacher, 0);
 }
 
 void kernel_delegate(struct kernel_path *k, struct core_event *ret)
@@ -318,17 +276,15 @@ void kernel_protect(struct kernel_path *k, struct net_guarded *list, size_t n)
 {
 	char why[HB_PROBLEM_SIZE];
 	bool enforced = false;
-	int looked = 0;
 
-	if (k->programs && hb_kernel_changed(k->programs)) /* an interface may have come just now */
-		looked = look(k, clock_boot());
 	for (size_t i = 0; i < n; i++) {
 		const struct net_fip_config *fip = list[i].config;
 		int r = k->programs ? hb_kernel_protect(k->programs, fip->family, &fip->address)
 				    : 0;
 
 		if (i == 0 || list[i].link != list[i - 1].link)
-			enforced = looked >= 0 && kernel_enforces_on(k, list[i].link, why);
+			enforced = k->programs && attacher_await(k->attacher, list[i].link) &&
+				   kernel_enforces_on(k, list[i].link, why);
 		list[i].result = r < 0 ? r : enforced;
 	}
 }
@@ -378,15 +334,15 @@ bool kernel_enforces(const struct kernel_path *k, const struct net_fip_config *f
 
 bool kernel_enforces_on(const struct kernel_path *k, int link, char why[HB_PROBLEM_SIZE])
 {
-	struct hb_kernel_problem problem;
+	const struct hb_kernel_problem *problem;
 
 	(void)snprintf(why, HB_PROBLEM_SIZE, "%.*s", HB_PROBLEM_SIZE - 1, k->problem);
 	if (!k->programs)
 		return false;
-	for (unsigned int i = 0; hb_kernel_problem(k->programs, i, &problem) > 0; i++) {
-		if (problem.index != link)
+	for (unsigned int i = 0; (problem = attacher_problem(k->attacher, i)); i++) {
+		if (problem->index != link)
 			continue;
-		memcpy(why, problem.text, HB_PROBLEM_SIZE);
+		memcpy(why, problem->text, HB_PROBLEM_SIZE);
 		return false;
 	}
 	return true;

@@ -9,6 +9,7 @@
  */
 
 #include "agent/host.h"
+#include "agent/machine/attacher.h"
 #include "include/kernel.h"
 
 struct resources;
@@ -17,6 +18,7 @@ struct kernel_path {
 	struct host *host;
 	struct net *net;
 	struct hb_kernel *programs;  /* NULL: the agent does without */
+	struct attacher *attacher;   /* exists while `programs` does */
 	int refused;		     /* -errno: why it does; 0: it has them, or they are off */
 	char problem[HB_ERROR_SIZE]; /* the same in words */
 	uint64_t incarnation;	     /* that peers' probes are told; 0: none yet */
@@ -24,7 +26,6 @@ struct kernel_path {
 	ha_time lease_until;	     /* what the core said last */
 	uint64_t lease_number;
 	ha_time look_at; /* at the interfaces again */
-	unsigned int interfaces_said;
 	bool retains; /* removed addresses are still filtered, until kernel_prune() */
 };
 
@@ -52,10 +53,7 @@ void kernel_forget(bool services_remain);
 int kernel_detach(void);
 
 void kernel_set_keys(struct kernel_path *kernel, const struct hb_keys *keys);
-/* Others change interfaces, and take programs away: readable when they did; -1: nothing to read. */
-int kernel_fd(const struct kernel_path *kernel);
-void kernel_changed(struct kernel_path *kernel, ha_time now);
-/* Looks after the programs: soon after a change, and now and then. */
+/* Has the programs on the interfaces checked once a second. */
 ha_time kernel_deadline(const struct kernel_path *kernel);
 void kernel_dispatch(struct kernel_path *kernel, ha_time now);
 

@@ -628,3 +628,33 @@ def test_path_off(use_cluster):
     check(not probes, f'probes were sent: {probes}')
     report(f'no probes; a stopped agent: both answered {both:.0f} ms (accepted risk), '
            f'{w.both_ms(thawed, w.now()):.0f} ms after the thaw')
+
+
+def test_attach_helper(use_cluster):
+    """holdfastd leaves the interfaces to a child process, and replaces one that dies (K13)."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    since = w.now()
+
+    def helpers():
+        return sh('pgrep', '-P', str(c.agents[owner].pid), '-x', 'holdfast-attach',
+                  check=False).stdout.split()
+
+    def filtered():
+        return c.status(owner)['kernel']['interfaces']
+
+    (first,), before = helpers(), filtered()
+    os.kill(int(first), signal.SIGSTOP)  # as if it waited for the rtnl lock
+    c.ip(owner, 'link add pod0 up type veth peer name pod1', 'addr add 10.7.0.1/24 dev pod0')
+    heir = other(c, owner)
+    for target in (heir, owner):
+        c.cli(owner, 'group', 'move', 'web', target, '--wait')
+    check(filtered() == before, 'holdfastd attached the filter itself')
+    never_two(w, since, w.now())
+    os.kill(int(first), signal.SIGKILL)
+    c.wait('another helper to filter the new interfaces', lambda: filtered() == before + 2)
+    c.ip(owner, 'link add pod2 up type veth peer name pod3')
+    c.wait('the container ports to be filtered', lambda: filtered() == before + 4)
+    c.ip(owner, 'link del pod0', 'link del pod2')
+    c.wait('the deletions to be reported', lambda: filtered() == before)
+    check(len(helpers()) == 1 and first not in helpers(), f'helpers: {helpers()}')

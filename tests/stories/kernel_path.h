@@ -5,6 +5,9 @@
 /* The real kernel path of one node, between namespaces. The sentences are in kernel_path.words. */
 #include "tests/unit/kernel_world.h"
 
+#include <sys/wait.h>
+#include <wchar.h>
+
 static struct kernel_world *w;
 static __attribute__((unused)) struct hb_kernel_problem PROBLEM; /* that problems() has seen */
 static int NEWS_ERROR; /* of the last news that raised() did not count */
@@ -34,6 +37,41 @@ static inline int look(struct kernel_world *k)
 	if (r < 0)
 		fail_msg("%s", k->error);
 	return r;
+}
+
+static inline void defer(struct kernel_world *k, uint64_t us, unsigned int except)
+{
+	static int index;
+
+	index = (int)except;
+	hb_kernel_defer(k->kernel, &(struct hb_kernel_deferral){us, &index, 1});
+}
+
+static inline bool is_listed(struct kernel_world *k, const char *interface)
+{
+	int indexes[16];
+	unsigned int n = hb_kernel_list(k->kernel, indexes, 16);
+
+	while (n > 0 && indexes[n - 1] != (int)if_nametoindex(interface))
+		n--;
+	return n > 0;
+}
+
+/* As a child process that has closed all other descriptors. Returns how many it has attached. */
+static inline int look_in_child(struct kernel_world *k)
+{
+	int keep[HB_KERNEL_ATTACH_FDS], status;
+	pid_t pid = fork();
+
+	if (pid == 0) {
+		hb_kernel_attach_fds(k->kernel, keep);
+		for (int fd = 3; fd < 1024; fd++)
+			if (!wmemchr((wchar_t *)keep, fd, HB_KERNEL_ATTACH_FDS))
+				close(fd);
+		_exit(hb_kernel_look(k->kernel, k->error));
+	}
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	return WEXITSTATUS(status);
 }
 
 /* First of all, both ways, a classifier that lets everything pass, and no other program see it. */

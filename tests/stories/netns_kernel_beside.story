@@ -110,6 +110,28 @@ story netlink tells of a qdisc that is removed
 		shell "tc qdisc add dev left clsact 2>/dev/null; tc qdisc del dev left clsact"
 		woken(); changed(); the agent looks; interfaces() = 17; neither is answered
 
+condition $interface is filtered at tc: "tc filter show dev $interface egress" shows "hf_"
+
+story a container port is filtered at tc, where deleting it is cheap, until it gets an address (K13a)
+	an agent; ip link add pod type veth peer name far; look() = 2; pod is filtered at tc
+	ip addr add 10.7.0.1/24 dev pod; kw_attach() = 3; pod has a program; far is filtered at tc
+	if tcx(): not pod is filtered at tc; not "tc qdisc show dev pod" shows "clsact"
+	detach() = 3; pod has no program; far has no program
+
+story a container port with an ingress qdisc of its runtime is filtered at tcx (K13a)
+	an agent; ip link add pod type veth peer name far; tc qdisc add dev pod ingress
+	if tcx()
+		look() = 2; problems() = 0; kw_attach() = 3; look() = 0; carrying() = 3
+		detach() = 3; pod has no program; "tc qdisc show dev pod" shows "ingress"
+
+story a child process can attach the programs (K13)
+	an agent; ip link add pod type veth peer name far; look_in_child() = 2; pod has a program
+
+story a new container port is left alone at first, unless a floating IP needs it (K13a)
+	an agent; ip link add pod type veth peer name far; call defer 600s index_of("far")
+	look() = 1; pod has no program; far has a program; interfaces() = 2; is_listed("far"); not is_listed("pod")
+	call defer 0 0; look() = 1; pod has a program; interfaces() = 3
+
 # ---- packets that are only forwarded ----
 
 # `left` is a port of a bridge that has this node's addresses, and a guest is behind it.

@@ -3,7 +3,7 @@
 # Driver of the failover bench for Holdfast. --set detect=30ms [link=1: a killed node loses its link too]
 # [interval=, timeout=, lease=] [kernel=off] [realtime=false] [arbiter=ADDRESS]; else as installed
 . "$(dirname "$0")/lib.sh"
-PROCS='holdfastd|holdfast-store'
+PROCS='holdfastd|holdfast-store|holdfast-attach'
 
 timing() {
 	local k

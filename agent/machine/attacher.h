@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_MACHINE_ATTACHER_H
+#define HF_AGENT_MACHINE_ATTACHER_H
+
+/*
+ * holdfast-attach, a child of holdfastd that keeps the eBPF programs on the interfaces (K12, K13).
+ * Every query and every attachment takes the kernel's rtnl lock, which others may hold for seconds
+ * while they create or delete interfaces. holdfastd therefore only reads the child's reports.
+ */
+
+#include "agent/host.h"
+#include "include/kernel.h"
+
+#define ATTACHER_LINKS_MAX 1024
+
+struct attacher;
+
+/* After hb_kernel_attach(), whose result is the first report. `programs` must outlive the attacher.
+ * NULL: out of memory. If the child cannot be started, attacher_check() tries again. */
+struct attacher *attacher_new(struct host *host, struct hb_kernel *programs);
+/* Ends the child and waits for it. The programs stay attached. Accepts and returns NULL. */
+struct attacher *attacher_free(struct attacher *attacher);
+
+/* To be called once a second. Has the child check these `n` interfaces and some others, and
+ * replaces a child that has died or hangs. Does not block. */
+void attacher_check(struct attacher *attacher, const int *links, unsigned int n);
+/* Whether the child has dealt with this interface; attacher_problem() has the result. Waits up to
+ * 50 ms if the last report does not list the interface, as when it has just been created. */
+bool attacher_await(struct attacher *attacher, int link);
+
+/* As hb_kernel_interfaces() and hb_kernel_problem(), from the last report. The result of
+ * attacher_problem() is NULL after the last problem, and valid until the next report. */
+unsigned int attacher_interfaces(const struct attacher *attacher);
+const struct hb_kernel_problem *attacher_problem(const struct attacher *attacher, unsigned int nth);
+
+#endif
