@@ -844,15 +844,30 @@ static bool is_urgent(enum step step)
 	return step == STEP_GO_ON || step == STEP_CUT;
 }
 
-/* Rule U9c: kills STEP_LIST if an urgent step, STEP_RESYNC or STEP_LET_GO is due. LVM looks at all
- * disks of the machine, and any of them may hang. */
+/* The step that releases writes which wait for the other site, if one is due. */
+static enum step site_thaw(struct care *v)
+{
+	enum step step = allowed(v, plan_pair(&v->copy));
+
+	return v->copy.seen && v->copy.pair.drbd.frozen && (step == STEP_PART || step == STEP_JOIN)
+		       ? step
+		       : STEP_NONE;
+}
+
+/*
+ * Rule U9c: kills a query that may hang in front of a step that cannot wait. STEP_LIST makes LVM
+ * read all disks of the machine, any of which may hang. STEP_ASK waits for the I/O lock, which a
+ * program that hangs in frozen writes may hold.
+ */
 static void make_way(struct care *v)
 {
 	bool stops = ordered(v) == STEP_LET_GO || v->let_go.number;
+	bool frozen = v->copy.drbd.frozen || v->copy.pair.drbd.frozen;
 	enum step next = allowed(v, plan_next(&v->copy));
+	bool thaws = stops || is_urgent(next) || site_thaw(v) != STEP_NONE;
 
-	if (v->doing != STEP_LIST || v->cut_short ||
-	    !(stops || is_urgent(next) || next == STEP_RESYNC))
+	if (v->cut_short || !((v->doing == STEP_LIST && (thaws || next == STEP_RESYNC)) ||
+			      (v->doing == STEP_ASK && thaws && frozen)))
 		return;
 	v->cut_short = true;
 	proc_watch_kill(&v->child);
@@ -890,6 +905,8 @@ static void begin_next(struct care *v)
 	end_pause(&v->pair_retry);
 	v->obeys = !is_urgent(step) && next_order(v) != STEP_NONE;
 	step = v->obeys ? ordered(v) : allowed(v, step);
+	if ((step == STEP_ASK || step == STEP_LIST) && site_thaw(v) != STEP_NONE)
+		step = site_thaw(v);
 	if (step == STEP_NONE)
 		step = next_for_pair(v);
 	if (step == STEP_NONE && has_progress(v) && ha_time_since(now, v->asked_at) >= PROGRESS_US)
@@ -995,12 +1012,12 @@ static void end_step(struct care *v)
 		(void)snprintf(why, sizeof why, "%s", v->child.end.text);
 	v->doing = STEP_NONE;
 	v->copy.busy = false;
+	if (step == STEP_ASK && (v->cut_short || !good))
+		v->copy.asked = v->copy.pair.asked = false;
 	if (v->cut_short) /* ended by make_way(): no failure, and it is planned again */
 		return;
 	if (good)
 		take_success(v, step);
-	else if (step == STEP_ASK)
-		v->copy.asked = v->copy.pair.asked = false;
 	else if (step == STEP_RENEW)
 		v->copy.moved = true;
 	if (v->obeys) {

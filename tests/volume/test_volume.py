@@ -784,8 +784,6 @@ def test_command_hangs_on_other_site(sites, how):
 
 
 @pytest.mark.slow
-@pytest.mark.xfail(raises=TimeoutError,
-                   reason='STEP_ASK waits for the io-lock for 60 s, and STEP_PART waits for STEP_ASK')
 @drbd_8_only
 def test_pause_after_command_hung_before_site_loss(sites):
     """Rule U9c: a pause also ends the wait if the command took the lock before the site was lost."""
@@ -802,11 +800,10 @@ def test_pause_after_command_hung_before_site_loss(sites):
         c.node.power_off()
         a.wait_pair(connected=0, frozen=1)
         a.pair(link=0, wait=0)
-        deadline = time.monotonic() + 5
-        while a.hear() and between.frozen:
-            if time.monotonic() > deadline:
-                raise TimeoutError('the pause did not resume the writes')
-            time.sleep(0.05)
+        paused_at = time.monotonic()
+        wait('the pause to resume the writes', lambda: a.hear() and not between.frozen)
+        assert time.monotonic() - paused_at < 45, 'it waited for the 60 s limit of the query'
+    a.wait_pair(serves=1, frozen=0)
 
 
 @pytest.mark.slow
