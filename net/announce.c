@@ -314,7 +314,7 @@ size_t net_announce(struct net *net, ha_time now)
 		struct fip *f = &net->fips[i];
 
 		/* A series that has just begun sends its next announcement within 50 ms. */
-		if (f->state != FIP_HELD || f->away || f->announce_step <= 1)
+		if (f->state != FIP_HELD || !f->running || f->announce_step <= 1)
 			continue;
 		begin_series(f, true, now);
 		n++;

@@ -128,7 +128,7 @@ static void probe(struct net *net, struct gateway *g, ha_time now)
 			return;
 	}
 	g->probe_at = ha_time_add(now, PROBE_US);
-	if ((net->filters_stale && monitor_filters(net) < 0) || !net_has_lease(net))
+	if (!net_has_lease(net))
 		return;
 	if (g->probes++ == 0)
 		g->since = now;
@@ -137,6 +137,8 @@ static void probe(struct net *net, struct gateway *g, ha_time now)
 
 void gateway_step(struct net *net, ha_time now)
 {
+	if (net->filters_stale) /* the answer would be dropped; the next dispatch updates them */
+		return;
 	for (struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
 		if (g->waiting && ha_time_reached(g->probe_at, now))
 			probe(net, g, now);
@@ -146,6 +148,8 @@ ha_time gateway_deadline(const struct net *net)
 {
 	ha_time at = HA_TIME_NEVER;
 
+	if (net->filters_stale) /* their update has its own deadline */
+		return at;
 	for (const struct gateway *g = net->gateways; g < net->gateways + NET_GATEWAYS_MAX; g++)
 		if (g->waiting)
 			at = ha_time_min(at, g->probe_at);
