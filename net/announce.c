@@ -8,8 +8,8 @@
 
 /*
  * Milliseconds between the announcements of one series (docs/networks.md); config.refresh_s applies
- * afterwards. The short intervals cover a lost or throttled packet. The first minute covers a switch
- * port that has a carrier but does not forward yet, which lasts up to 50 s with spanning tree.
+ * afterwards. The short intervals cover a lost or throttled packet. The first minute covers a
+ * switch port that has a carrier but does not forward yet, for up to 50 s with spanning tree.
  */
 /* clang-format off */
 static const uint16_t series_ms[] = {

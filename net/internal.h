@@ -165,7 +165,7 @@ struct net {
 	struct removal removals[REMOVALS_MAX]; /* a ring; `n_removals` counts all of them */
 	size_t n_removals;
 
-	ha_time announce_paid; /* the packets so far have used up the rate limit until then */
+	ha_time announce_paid; /* the packets so far use up the rate limit until then */
 	struct neighbour neighbours[NEIGHBOURS_MAX];
 	size_t n_neighbours;
 	ha_time neighbours_at; /* when they were read */

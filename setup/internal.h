@@ -69,8 +69,7 @@ struct own_address {
 	char text[INET6_ADDRSTRLEN];
 	uint8_t prefix;
 	char interface[IF_NAMESIZE];
-	uint16_t
-		shares; /* bit i: depends on the same device as address i, like a bond and its VLAN */
+	uint16_t shares; /* bit i: on the same device as address i, like a bond and its VLAN */
 };
 
 struct bmc {

@@ -106,7 +106,7 @@ static void check_bonds(const struct net *net, int interface, struct network_pro
 		     bond.ports ? "only one" : "no");
 }
 
-/* A lost carrier is not reported here: its cause is outside the node, and the link is shown down. */
+/* A lost carrier is not reported here: the cause is elsewhere, and the link is shown down. */
 static void check_link(struct network *network, uint8_t link, int interface,
 		       struct network_problems *found)
 {

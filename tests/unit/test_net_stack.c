@@ -3,6 +3,7 @@
  * tests/lab/test_vm_bond.py uses the real drivers. */
 #include "net/internal.h"
 #include "tests/unit/test.h"
+#include "util/address.h"
 
 #include <linux/if_link.h>
 #include <linux/rtnetlink.h>
@@ -136,4 +137,28 @@ TEST(bond_loses_a_port)
 	assert_true(net_find_weak_bond(&net, BOND0, &bond));
 	assert_int_equal(bond.ports, 1);
 	assert_string_equal(bond.failed_port, "");
+}
+
+TEST(interface_lookup)
+{
+	const uint8_t bytes[4] = {10, 0, 0, 1};
+	const struct net_address own = {.link = BR0, .ip = net_ip_from(AF_INET, bytes)};
+	struct sockaddr_storage address = {.ss_family = AF_UNSPEC};
+	char name[NET_DEVICE_SIZE] = "";
+
+	build_stack();
+	assert_int_equal(table_put_address(&net.table, &own), 1);
+	assert_int_equal(net_interface_by_address(&net, &address), 0);
+	assert_int_equal(address_parse("10.0.0.2", &address), 0);
+	assert_int_equal(net_interface_by_address(&net, &address), 0);
+	assert_int_equal(address_parse("10.0.0.1", &address), 0);
+	assert_int_equal(net_interface_by_address(&net, &address), BR0);
+	assert_int_equal(net_interface_by_name(&net, "bond0"), BOND0);
+	assert_int_equal(net_interface_by_name(&net, "bond1"), 0);
+
+	assert_true(net_interface_is_up(&net, ETH2, name));
+	table_link(&net.table, BR0)->flags = 0;
+	assert_false(net_interface_is_up(&net, BR0, name));
+	assert_false(net_interface_is_up(&net, OTHER_A, name));
+	assert_string_equal(name, "br0"); /* the last one that exists */
 }
