@@ -4,9 +4,8 @@
  *
  *            order              read off        read off again
  *   begin ---------> reading ------------> seen ---------------> CONFIRMED_OFF
- *                    |     ^                |
- *      order again   |     +----------------+ on, or no answer: count from the beginning
- *      after again_us+
+ *                          ^                |
+ *                          +----------------+ on, or no answer: count from the beginning
  *   the end of power_timeout, or an error that trying again cannot cure: NOT_CONFIRMED
  *
  * An answer to an order is never a proof, and no answer to a reading is no reading.
@@ -113,9 +112,11 @@ static int order_off(struct off *off, struct fence_error *error)
 		off->order_due = now(act);
 		return 0;
 	}
-	/* A second press of the soft button, or another cycle, would undo the first. */
-	off->order_due = off->how == FENCE_ORDER_OFF ? ha_time_add(now(act), act->timing.again_us)
-						     : HA_TIME_NEVER;
+	/*
+	 * An accepted order is not repeated. A slow device queues each one, and those that are left
+	 * would cut the node while it boots. A second soft-off or cycle would undo the first.
+	 */
+	off->order_due = HA_TIME_NEVER;
 	if (!off->accepted)
 		pause_until(act, act->timing.power_wait_us, off->until);
 	off->accepted = true;
@@ -220,13 +221,16 @@ enum fence_proof fence_act_off(struct fence_act *act, enum fence_order how,
 static int attempt_on(struct fence_act *act, struct fence_error *error)
 {
 	ha_time until = ha_time_add(now(act), act->timing.power_timeout_us);
+	ha_time again = HA_TIME_NEVER;
 	bool accepted = false;
 
 	for (;;) {
 		enum fence_power power;
 		int r = 0;
 
-		if (!accepted) {
+		/* Some BMCs accept and ignore "on" for a while after "off". Repeating is harmless. */
+		if (!accepted || ha_time_reached(again, now(act))) {
+			again = ha_time_add(now(act), act->timing.again_us);
 			r = give_order(act, FENCE_ORDER_ON, until, error);
 			if (r > 0)
 				return 0;

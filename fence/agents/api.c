@@ -253,7 +253,7 @@ void fence_help_print(const struct fence_args *args, FILE *out)
 }
 
 #define ARENA_SIZE (FENCE_INPUT_MAX + 4096)
-#define AGAIN_US   (5 * USEC_PER_SEC) /* an off without effect is ordered again */
+#define AGAIN_US   (5 * USEC_PER_SEC) /* an "on" without effect is ordered again */
 #define FAIL_US	   USEC_PER_SEC	      /* a BMC in trouble is not flooded with sessions */
 #define SPARE_US   (2 * USEC_PER_SEC) /* of the deadline, for what is not counted */
 

@@ -167,7 +167,41 @@ TEST(late_device)
 	assert_true(m.now.us >= 1004 * SEC && m.now.us < 1006 * SEC && m.orders == 1);
 }
 
-/* Says ok and stays on: ordered again and again, never confirmed, over in time. */
+/* A device that queues commands would carry out a second "off" while the node boots. */
+TEST(slow_device_gets_one_off)
+{
+	struct machine m = sound();
+	struct fence_act act = act_on(&m);
+	struct fence_error error;
+
+	act.timing.power_timeout_us = 40 * SEC;
+	m.off_after = 25 * SEC;
+	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_CONFIRMED_OFF);
+	assert_int_equal(m.orders, 1);
+}
+
+static void sleep_until_obedient(void *userdata, uint64_t us)
+{
+	struct machine *m = userdata;
+
+	machine_sleep(m, us);
+	m->obeys = m->now.us >= 1010 * SEC;
+}
+
+/* It must succeed within the first attempt: the daemon ends the agent after that time. */
+TEST(ignored_on_is_repeated)
+{
+	struct machine m = sound();
+	struct fence_act act = act_on(&m);
+	struct fence_error error;
+
+	act.sleep = sleep_until_obedient;
+	m.on = m.obeys = false;
+	assert_int_equal(fence_act_on(&act, &error), 0);
+	assert_true(m.on && m.now.us < 1016 * SEC);
+}
+
+/* Says ok and stays on: ordered once, never confirmed, over in time. */
 TEST(lying_device)
 {
 	struct machine m = sound();
@@ -177,7 +211,7 @@ TEST(lying_device)
 	m.obeys = false;
 	assert_int_equal(fence_act_off(&act, FENCE_ORDER_OFF, &error), FENCE_NOT_CONFIRMED);
 	assert_non_null(strstr(error.text, "accepted, but power is on"));
-	assert_int_equal(m.orders, 4);
+	assert_int_equal(m.orders, 1);
 	assert_true(m.now.us >= 1020 * SEC && m.now.us < 1021 * SEC);
 }
 
@@ -320,6 +354,6 @@ TEST(reset_and_on)
 	m = sound();
 	m.on = m.obeys = false; /* accepted, stays off: two attempts of power_timeout each */
 	assert_true(fence_act_on(&act, &error) < 0);
-	assert_true(m.now.us >= 1040 * SEC && m.now.us < 1042 * SEC && m.orders == 2);
+	assert_true(m.now.us >= 1040 * SEC && m.now.us < 1042 * SEC && m.orders >= 8);
 	assert_non_null(strstr(error.text, "power is off"));
 }
