@@ -126,7 +126,9 @@ def levels(*pairs):
 PDUS = ''.join(bmc(name, pcmk_host_map='a:1;b:2').replace('ipmilan', 'apc') for name in 'xy')
 # What, the devices, and those of each node.
 FENCING = [
-    ('a BMC for each node', bmc('x', pcmk_host_list='a') + bmc('y', pcmk_host_map='b:1'), {'a': ['x'], 'b': ['y:1']}),
+    ('a BMC for each node', bmc('x', pcmk_host_list='a') + bmc('y', pcmk_host_map='b:1'), {'a': ['x'], 'b': ['y']}),
+    ('lists of outlets', bmc('x', pcmk_host_map='a:1,2;b:3,4').replace('ipmilan', 'apc'),
+     {'a': ['x:1', 'x:2'], 'b': ['x:3', 'x:4']}),
     ('plugs with blanks', bmc('x', pcmk_host_map=r'a:web\ 1; b:web\ 2').replace('ipmilan', 'virsh'), {'a': ['x:web 1'], 'b': ['x:web 2']}),
     ('a disabled BMC', bmc('x', pcmk_host_list='a').replace('</primitive>', meta('target-role', 'Stopped') + '</primitive>')
      + bmc('y', pcmk_host_list='b') + bmc('z', pcmk_host_list='a'), {'a': ['z'], 'b': ['y']}),

@@ -145,6 +145,8 @@ class Pacemaker:
                               else 'it does not say which node it powers off. Set pcmk_host_list')
                 self.cib.swallow(device)
                 return None, {}
+            if ONE_NODE.fullmatch(agent) and not options.peek('port_as_ip'):
+                targets = dict.fromkeys(targets)  # these agents ignore a plug, and Holdfast refuses one
             made = Settings(name=self.cib.names.get(device.get('id') or 'device'), agent=agent, at=device)
             for name, pair in options.items():
                 if name.startswith(('pcmk_', 'action', 'option', 'nodename')) or name in ('method', 'stonith-timeout') and not pair.used:
@@ -180,16 +182,17 @@ class Pacemaker:
             nodes = self.level_nodes(level)
             for node in self.cib.nodes if nodes is None else nodes:
                 levels.setdefault(node, [])  # part of a level proves nothing, such as one of two power supplies
-                if nodes and 0 < len(used) <= 8 and all(node in its for _, its in used):
-                    levels[node].append(Settings(devices=[plug_text(name, its[node]) for name, its in used]))
+                uses = [use for name, its in used for use in plug_uses(name, its.get(node))]
+                if nodes and 0 < len(uses) <= 8 and all(node in its for _, its in used):
+                    levels[node].append(Settings(devices=uses))
                 else:
                     self.cib.lost(level, f'{node} or one of the devices is not imported, and the others alone do not prove that it is off')
             if not nodes:
                 self.cib.lost(level, 'it is not clear which nodes it means' if nodes is None else 'there is no such node')
         for node in self.cib.nodes:
             if node not in levels:
-                uses = [plug_text(name, its[node]) for name, its in targets.values() if node in its]
-                levels.update({node: [Settings(devices=[use]) for use in uses[:8]]} if uses else {})
+                uses = [plug_uses(name, its[node]) for name, its in targets.values() if node in its]
+                levels.update({node: [Settings(devices=use) for use in uses[:8]]} if uses else {})
         return devices, {node: its for node, its in levels.items() if its}
 
     def level_nodes(self, level):
@@ -403,5 +406,6 @@ class Pacemaker:
                 cib.lost(node, reasons.get(key, other))
 
 
-def plug_text(name, plug):
-    return f'{name}:{plug}' if plug else name
+def plug_uses(name, plugs):
+    """One entry for each outlet: the "1,2" of pcmk_host_map means two power supplies."""
+    return [f'{name}:{plug.strip()}' for plug in (plugs or '').split(',') if plug.strip()] or [name]
