@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The other side of files.c, in holdfast-work: it may wait for disks and other nodes. */
+#include "agent/fence/ledger.h"
 #include "agent/files/files.h"
 
 #include "include/config_take.h"
@@ -300,6 +301,15 @@ static int find_missing(char *const *, char *text)
 	return fclose(out) == 0 && answer(found, n) >= 0 ? 0 : fail("no memory");
 }
 
+static int save_fence_ledger(char *const *args, char *text)
+{
+	int r = put(args[0], FENCE_LEDGER_FILE, text);
+
+	if (r < 0)
+		return fail("cannot write %s in %s: %s", FENCE_LEDGER_FILE, args[0], strerror(-r));
+	return answer("", 0) < 0;
+}
+
 /* ---- install ---- */
 
 static int write_applied(char *const *args)
@@ -452,11 +462,17 @@ int files_main(int argc, char **argv)
 		const char *verb;
 		size_t n;
 		int (*run)(char *const *args, char *text);
-	} verbs[] = {{"keep", 2, keep},		  {"forget", 1, forget},
-		     {"install", 5, install},	  {"hash", 1, hash_file},
-		     {"fetch", 3, fetch},	  {"missing", 0, find_missing},
-		     {"change", 5, change},	  {"warnings", 2, find_warnings},
-		     {"keep", 3, keep_of_people}, {"check", 0, check}};
+	} verbs[] = {{"keep", 2, keep},
+		     {"forget", 1, forget},
+		     {"install", 5, install},
+		     {"hash", 1, hash_file},
+		     {"fetch", 3, fetch},
+		     {"missing", 0, find_missing},
+		     {"change", 5, change},
+		     {"warnings", 2, find_warnings},
+		     {"keep", 3, keep_of_people},
+		     {"check", 0, check},
+		     {"fence", 1, save_fence_ledger}};
 	_cleanup_free_ char *text = NULL;
 	size_t n;
 

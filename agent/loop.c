@@ -164,8 +164,10 @@ static void step_store_answered(struct agent *agent, const struct store_answer *
 static void note_event(struct agent *agent, const struct event *event)
 {
 	/* 2xx: somebody came, went or changed */
-	if (event->id >= EVENT_NODE_HEARD && event->id < EVENT_VIEW_PROPOSED)
+	if (event->id >= EVENT_NODE_HEARD && event->id < EVENT_VIEW_PROPOSED) {
 		agent->peers_changed = true;
+		fencing_peers_changed(agent->fencing);
+	}
 	if (event->id >= EVENT_RESOURCE_STARTING && event->id <= EVENT_RESOURCE_LOST)
 		agent->resources_changed = true;
 	if (event->id == EVENT_LINK_UP || event->id == EVENT_LINK_DOWN)
@@ -497,6 +499,8 @@ static void take_message(struct agent *agent, const struct hb_lan_message *m, ha
 	case HB_MESSAGE_BLOB:
 	default:
 		agent->news = true;
+		if (fencing_receive(agent->fencing, d->from, d->blob.data, d->blob.n))
+			break;
 		if (replicate_receive(agent->records.replicate, d->from, d->blob.data, d->blob.n,
 				      now) < 0)
 			log_debug("malformed event records from node %u, ignoring", d->from);

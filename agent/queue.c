@@ -11,7 +11,7 @@
 
 /* Answers that may wait: each resource has one operation to answer and one loss to report, each
  * monitor one program; a node may be fenced, switched on and checked; and a batch of verdicts. */
-#define QUEUE_EXTRA (64 + MONITOR_VERDICTS_MAX + 4 * NODES_MAX)
+#define QUEUE_EXTRA (64 + MONITOR_VERDICTS_MAX + 6 * NODES_MAX)
 
 int queue_init(struct queue *queue, const struct config *config)
 {

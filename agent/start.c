@@ -409,6 +409,7 @@ static int begin(struct agent *agent, const struct durable_state *state)
 	if (agent->stays_stopped)
 		agent->host.post(&agent->host,
 				 &(struct core_event){.type = CORE_EVENT_STAY_STOPPED});
+	fencing_start(agent->fencing, agent->lan, agent->files);
 	return 0;
 }
 

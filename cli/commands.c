@@ -176,6 +176,14 @@ static const struct cli_option fence_order_options[] = {
 
 static const struct cli_option fence_options[] = {{"timeout", 0, "S", FENCE_TIMEOUT}, {0}};
 
+static const struct cli_option fence_test_options[] = {
+	{"power-cycle", 0, NULL, "really switch the standby NODE off and on again"},
+	{"level", 0, "N", "with --power-cycle: the level of devices to test (default 1)"},
+	{"yes", 'y', NULL, "do not ask for confirmation"},
+	{"timeout", 0, "S", FENCE_TIMEOUT ", with --power-cycle 1200"},
+	{0},
+};
+
 static const struct cli_option fence_history_options[] = {
 	{"lines", 'n', "N", "only the newest N commands"},
 	{"detail", 0, NULL, "with the steps and messages of each device"},
@@ -498,13 +506,15 @@ const struct cli_command cli_commands[] = {
 	{"explain", "[GROUP]", 0, 1, "what happened in the last failover, and why", NULL,
 	 explain_options, cli_explain, NULL},
 	{"fence status", "[NODE]", 0, 1, "fencing devices, their checks, and fencing under way",
-	 "Exit status 0: no fencing device fails, and no node is being fenced; 1: not so;\n"
-	 "4: holdfastd not reachable.",
+	 "Exit status 0: no fencing device fails or is unverified, and no node is being\n"
+	 "fenced; 1: not so; 4: holdfastd not reachable.",
 	 fence_status_options, cli_fence_status, NULL},
-	{"fence test", "[NODE]", 0, 1,
-	 "test the fencing devices of NODE, or of all nodes; switches nothing",
-	 "Tests the connection and the password from the node that is asked.", fence_options,
-	 cli_fence_test, FENCE("FenceTest", "Normal, all devices answer", NULL, NULL)},
+	{"fence test", "[NODE]", 0, 1, "test the fencing devices of NODE, or of all nodes",
+	 "Tests connection, password, power state, identity and speed from the node that is\n"
+	 "asked. Switches nothing, except with --power-cycle: that checks that NODE, and no\n"
+	 "other node, goes away.",
+	 fence_test_options, cli_fence_test,
+	 FENCE("FenceTest", "Normal, all devices answer", NULL, NULL)},
 	{"fence off", "NODE", 1, 1, "fence a node: switch it off and confirm that it is off",
 	 "Exit status 0 only if its devices confirm that; then its groups can be "
 	 "taken over.\n"

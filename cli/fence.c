@@ -9,8 +9,9 @@
 #include <errno.h>
 #include <string.h>
 
-#define ORDER_TIMEOUT_US (300 * USEC_PER_SEC)
-#define CONFIRM_OPTION	 "i-checked-that-it-is-off"
+#define ORDER_TIMEOUT_US      (300 * USEC_PER_SEC)
+#define POWER_TEST_TIMEOUT_US (1200 * USEC_PER_SEC) /* the node has to boot */
+#define CONFIRM_OPTION	      "i-checked-that-it-is-off"
 
 /* ---- status ---- */
 
@@ -28,8 +29,11 @@ static json_t *fence_status(struct cli *cli, const char *name)
 /* One that could not be fenced, or is being. */
 static bool is_bad(const json_t *row)
 {
-	return field_is(row, "check", "Error") || field_is(row, "state", "delayed") ||
-	       field_is(row, "state", "running") || field_is(row, "state", "failed");
+	return field_is(row, "check", "Error") || *field_string(row, "fault") ||
+	       (field_is(row, "check", "Unknown") && field_is(row, "verification", "unverified") &&
+		!field_bool(row, "self")) ||
+	       field_is(row, "state", "delayed") || field_is(row, "state", "running") ||
+	       field_is(row, "state", "failed");
 }
 
 static enum cli_exit show_status(struct cli *cli, const struct cli_args *args)
@@ -77,6 +81,10 @@ enum cli_exit cli_fence_history(struct cli *cli, const struct cli_args *args)
 
 /* ---- orders ---- */
 
+static const struct fence_order power_test = {"FencePowerTest", "passed the power-cycle test",
+					      "Test by cutting the power of",
+					      "switched off and on again"};
+
 /* "n2: level 1: bmc2: off: ok, powered off (0.21 s)" */
 static void step_line(struct cli *cli, const char *server, const json_t *step)
 {
@@ -105,6 +113,8 @@ static enum cli_exit order_ended(struct cli *cli, const struct fence_order *orde
 	if (!cli->json)
 		text_print(cli->out, "%s: %s (%.2f s)\n", server, order->done,
 			   field_number(reply, "took_us") / 1e6);
+	if (!cli->json && *text && strcmp(order->method, "FenceReset") == 0)
+		text_print(cli->out, "%s: %s\n", server, text);
 	return CLI_OK;
 }
 
@@ -112,16 +122,20 @@ static enum cli_exit order_ended(struct cli *cli, const struct fence_order *orde
 static enum cli_exit order_run(struct cli *cli, const struct cli_args *args, const char *server,
 			       json_t **ret_last)
 {
-	ha_time deadline =
-		ha_time_add(clock_boot(), cli_time(cli, args, "timeout", ORDER_TIMEOUT_US));
-	_cleanup_client_ struct ctl_client *client = call_connect(cli);
 	const struct fence_order *order = args->with;
+	uint64_t usual_us = order == &power_test ? POWER_TEST_TIMEOUT_US : ORDER_TIMEOUT_US;
+	ha_time deadline = ha_time_add(clock_boot(), cli_time(cli, args, "timeout", usual_us));
+	json_t *level = order == &power_test && cli_has(args, "level")
+				? json_integer((json_int_t)cli_number(cli, args, "level"))
+				: NULL;
+	_cleanup_client_ struct ctl_client *client = call_connect(cli);
 	json_t *last = NULL, *reply = NULL;
 	int r;
 
 	if (!client)
 		return cli->failure;
-	r = ctl_client_call_more(client, order->method, json_pack("{s:s}", "server", server));
+	r = ctl_client_call_more(client, order->method,
+				 json_pack("{s:s, s:o*}", "server", server, "level", level));
 	while (r >= 0 && !*field_string(last, "result")) {
 		r = ctl_client_next(client, ha_time_since(deadline, clock_boot()), &reply);
 		if (r <= 0)
@@ -189,11 +203,6 @@ static enum cli_exit test_all(struct cli *cli, const struct cli_args *args)
 	return code;
 }
 
-enum cli_exit cli_fence_test(struct cli *cli, const struct cli_args *args)
-{
-	return args->arg[0] ? order_one(cli, args) : test_all(cli, args);
-}
-
 /* ---- off, on, reset, cycle ---- */
 
 static void print_devices(struct cli *cli, const json_t *target)
@@ -234,6 +243,31 @@ enum cli_exit cli_fence_order(struct cli *cli, const struct cli_args *args)
 	if (order->verb && !cli_has(args, "yes"))
 		order_confirm(cli, args);
 	return order_one(cli, args);
+}
+
+static enum cli_exit test_by_power_cycle(struct cli *cli, const struct cli_args *args)
+{
+	struct cli_args test = *args;
+
+	if (!args->arg[0])
+		cli_fail(cli, CLI_USAGE, "Usage",
+			 "--power-cycle needs the name of a standby node: holdfast fence test NODE "
+			 "--power-cycle");
+	test.with = &power_test;
+	if (!cli_has(args, "yes"))
+		fputs("  If the devices are wired wrongly, another machine loses its power instead,\n"
+		      "  possibly one that runs a service.\n",
+		      cli->err);
+	return cli_fence_order(cli, &test);
+}
+
+enum cli_exit cli_fence_test(struct cli *cli, const struct cli_args *args)
+{
+	if (cli_has(args, "power-cycle"))
+		return test_by_power_cycle(cli, args);
+	if (cli_has(args, "level"))
+		cli_fail(cli, CLI_USAGE, "Usage", "--level needs --power-cycle");
+	return args->arg[0] ? order_one(cli, args) : test_all(cli, args);
 }
 
 /* ---- confirm ---- */

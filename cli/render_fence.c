@@ -133,7 +133,8 @@ static void device(const struct render *render, const json_t *fencing, const jso
 	if (off_us > 0)
 		fprintf(render->out, "; off %s", text_time(off_us));
 	fputc('\n', render->out);
-	if (!field_is(row, "status", "Normal"))
+	if (!field_is(row, "status", "Normal") ||
+	    strncmp(field_string(row, "text"), "off;", 4) == 0)
 		text_lines(render->out, field_string(row, "text"), TEXT_LEFT);
 }
 
@@ -151,6 +152,35 @@ static void devices(const struct render *render, const json_t *fencing, const js
 	field_each (row, target, "checks") {
 		snprintf(label, sizeof(label), "from %.100s", field_string(row, "server"));
 		render_item(render, label, field_string(row, "status"), "");
+	}
+}
+
+/* An older holdfastd does not report it. */
+static void verification(const struct render *render, const json_t *target)
+{
+	static const char *const meanings[][2] = {
+		{"unverified", "no, so its devices confirm nothing"},
+		{"reads-off", "no, a device reads off while the node runs"},
+		{"wrong-machine", "no, a device controls another machine"},
+		{"test-failed", "no, the power-cycle test failed"},
+		{"script", "only by the check of its script"},
+		{"seen-on", "read on while the node ran"},
+		{"identified", "read on, and the identity matches"},
+		{"power-cycled", "by a power-cycle test"},
+	};
+
+	if (json_array_size(field_array(target, "levels")) == 0)
+		return;
+	for (size_t i = 0; i < sizeof meanings / sizeof *meanings; i++)
+		if (field_is(target, "verification", meanings[i][0])) {
+			render_item_name(render, "verified");
+			fprintf(render->out, "%s\n", meanings[i][1]);
+		}
+	text_lines(render->out, field_string(target, "fault"), TEXT_LEFT);
+	if (*field_string(target, "on_failure")) {
+		render_item_name(render, "power");
+		fputs("not switched on again\n", render->out);
+		text_lines(render->out, field_string(target, "on_failure"), TEXT_LEFT);
 	}
 }
 
@@ -235,6 +265,7 @@ void render_fence(const struct render *render, const json_t *fencing)
 			continue;
 		render_head(render, target, field_string(target, "check"));
 		devices(render, fencing, target);
+		verification(render, target);
 		order(render, fencing, target);
 		proof(render, target);
 		remedy(render, target);

@@ -25,7 +25,9 @@ static void fencing_item(const struct render *render, const json_t *status, cons
 		return;
 	render_item_status(render, "fence", field_string(row, "check"));
 	if (!render_fence_state(render, row))
-		fputs("Fencing devices", render->out);
+		text_print(render->out, "Fencing devices%s%s",
+			   *field_string(row, "verification") ? ", " : "",
+			   field_string(row, "verification"));
 	fputc('\n', render->out);
 }
 

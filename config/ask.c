@@ -79,18 +79,19 @@ bool config_fence_tie(const struct config *config)
 
 uint64_t config_fence_level_us(const struct config *config, uint8_t node, uint8_t level)
 {
-	const struct fence_level_config *l;
+	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
 	uint64_t longest = 0;
+	uint8_t n;
 
 	if (node >= config->n_nodes || level >= config->nodes[node].n_fence_levels)
 		return 0;
-	l = &config->nodes[node].fence[level];
-	for (uint8_t i = 0; i < l->n_devices; i++) {
+	n = config_fence_outlets(config, &config->nodes[node].fence[level], outlets);
+	for (uint8_t i = 0; i < n; i++) {
 		uint64_t us = 0;
 
-		for (uint8_t k = 0; k < l->n_devices; k++)
-			if (l->devices[k].device == l->devices[i].device)
-				us += config->fencing.devices[l->devices[k].device].timeout_us;
+		for (uint8_t k = 0; k < n; k++)
+			if (outlets[k].device == outlets[i].device)
+				us += outlets[k].device->timeout_us;
 		if (us > longest)
 			longest = us;
 	}

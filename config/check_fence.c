@@ -16,34 +16,16 @@ static bool has_heirs(const struct config *config, uint8_t node)
 
 /* ---- devices ---- */
 
-/* The value of a parameter that is no secret; NULL: not set. */
-static const char *parameter_of(const struct fence_device_config *device, const char *name)
-{
-	size_t n = strlen(name);
-
-	for (size_t i = 0; device->parameters && device->parameters[i]; i++)
-		if (strncmp(device->parameters[i], name, n) == 0 && device->parameters[i][n] == '=')
-			return device->parameters[i] + n + 1;
-	return NULL;
-}
-
-static bool is_by(const struct fence_device_config *device, const char *agent)
-{
-	const char *slash = device->agent ? strrchr(device->agent, '/') : NULL;
-	const char *name = slash ? slash + 1 : device->agent;
-
-	return name && strcmp(name, agent) == 0;
-}
-
 /* Metadata do not tell it of these. Any value of network_fencing switches it on, even "0". */
 static void check_power(const struct fence_device_config *device, struct config_report *report)
 {
-	if (is_by(device, "fence_aws_vpc_net"))
+	if (config_fence_agent_is(device, "fence_aws_vpc_net"))
 		config_error(report, CONFIG_DEVICE, device,
 			     "fence_aws_vpc_net cuts off only the network, which never proves that "
 			     "a node is off. Use fence_aws");
-	else if (is_by(device, "fence_azure_arm") && (parameter_of(device, "network_fencing") ||
-						      parameter_of(device, "network-fencing")))
+	else if (config_fence_agent_is(device, "fence_azure_arm") &&
+		 (config_fence_parameter(device, "network_fencing") ||
+		  config_fence_parameter(device, "network-fencing")))
 		config_error(report, CONFIG_DEVICE, device,
 			     "network_fencing cuts off only the network, which never proves that a "
 			     "node is off. Without that key fence_azure_arm switches the power");
@@ -54,12 +36,29 @@ static void check_reservations(const struct config *config,
 			       const struct fence_device_config *device,
 			       struct config_report *report)
 {
-	const char *name = parameter_of(device, "cluster");
+	const char *name = config_fence_parameter(device, "cluster");
 
-	if (is_by(device, "fence_holdfast_scsi") && name && strcmp(name, config->cluster_name) != 0)
+	if (config_fence_agent_is(device, "fence_holdfast_scsi") && name &&
+	    strcmp(name, config->cluster_name) != 0)
 		config_error(report, CONFIG_DEVICE, device,
 			     "parameter cluster must be \"%s\", the name of this cluster",
 			     config->cluster_name);
+}
+
+/* Without one of these keys, fence_pve takes the name of the target for the Proxmox host. */
+static void check_proxmox(const struct fence_device_config *device, struct config_report *report)
+{
+	static const char *const keys[] = {"pve_node",	    "pve-node", "pve_node_auto",
+					   "pve-node-auto", "nodename", "node_name"};
+
+	if (!config_fence_agent_is(device, "fence_pve"))
+		return;
+	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+		if (config_fence_parameter(device, keys[i]))
+			return;
+	config_error(report, CONFIG_DEVICE, device,
+		     "fence_pve must know the Proxmox host that runs the virtual machine. Set the "
+		     "parameter pve_node, or pve_node_auto = \"1\"");
 }
 
 static void check_device(const struct config *config, uint8_t i, struct config_report *report)
@@ -67,6 +66,7 @@ static void check_device(const struct config *config, uint8_t i, struct config_r
 	const struct fence_device_config *device = &config->fencing.devices[i];
 
 	check_power(device, report);
+	check_proxmox(device, report);
 	check_reservations(config, device, report);
 }
 
@@ -83,21 +83,21 @@ static const char *first_of(const struct fence_device_config *device, const char
 	const char *value = NULL;
 
 	for (size_t i = 0; !value && names[i]; i++)
-		value = parameter_of(device, names[i]);
+		value = config_fence_parameter(device, names[i]);
 	return value;
 }
 
-static struct target target_of(const struct config *config, const struct fence_use_config *use)
+static struct target target_of(const struct fence_outlet *outlet)
 {
 	/* `port` is the old name of `plug`, and `ipport` what others call a port. */
 	static const char *const plugs[] = {"plug", "port", NULL},
 				 *const addresses[] = {"ip", "ipaddr", NULL},
 				 *const ports[] = {"ipport", NULL};
-	const struct fence_device_config *device = &config->fencing.devices[use->device];
+	const struct fence_device_config *device = outlet->device;
 
 	return (struct target){
 		.device = device,
-		.plug = use->plug ? use->plug : first_of(device, plugs),
+		.plug = outlet->plug[0] ? outlet->plug : first_of(device, plugs),
 		.address = first_of(device, addresses),
 		.port = first_of(device, ports),
 	};
@@ -108,14 +108,51 @@ static bool same_text(const char *a, const char *b)
 	return strcmp(a ? a : "", b ? b : "") == 0;
 }
 
+/* "/redfish/v1/Systems/1/" and "/redfish/v1/Systems/1" are the same. */
+static bool same_path(const char *a, const char *b)
+{
+	size_t n = strlen(a), k = strlen(b);
+
+	n -= n > 0 && a[n - 1] == '/';
+	k -= k > 0 && b[k - 1] == '/';
+	return n == k && strncmp(a, b, n) == 0;
+}
+
+/*
+ * Both devices select a machine behind their address, and not the same one. If only one of them
+ * selects, the agent's default may be that very machine.
+ */
+static bool select_other_machines(const struct target *a, const struct target *b)
+{
+	static const char *const selectors[][3] = {
+		{"systems_uri", "systems-uri"}, /* Redfish */
+		{"target"},			/* bridged IPMI */
+		{"uuid"},			/* hypervisors */
+		{"managed"},			/* fence_lpar */
+		{"switch"},			/* chained PDUs */
+		{"unit"},			/* Modbus */
+	};
+
+	for (size_t i = 0; i < sizeof selectors / sizeof *selectors; i++) {
+		const char *x = first_of(a->device, selectors[i]);
+		const char *y = first_of(b->device, selectors[i]);
+
+		if (x && y && !same_path(x, y))
+			return true;
+	}
+	return false;
+}
+
 /* Whether an order to one certainly acts on what the other stands for. */
 static bool same_target(const struct target *a, const struct target *b)
 {
-	if (a->plug || b->plug)
-		return a->plug && b->plug && strcmp(a->plug, b->plug) == 0 &&
-		       a->device == b->device;
+	if (!same_text(a->plug, b->plug))
+		return false;
+	if (a->plug && a->device == b->device)
+		return true;
 	return a->address && b->address && strcmp(a->address, b->address) == 0 &&
-	       same_text(a->port, b->port) && same_text(a->device->agent, b->device->agent);
+	       same_text(a->port, b->port) && same_text(a->device->agent, b->device->agent) &&
+	       !select_other_machines(a, b);
 }
 
 struct use_at {
@@ -129,7 +166,7 @@ static void compare_uses(const struct use_at *a, const struct use_at *b,
 {
 	const struct fence_device_config *da = a->target.device, *db = b->target.device;
 
-	if (da == db && is_by(da, "fence_holdfast_ipmi"))
+	if (da == db && config_fence_agent_is(da, "fence_holdfast_ipmi"))
 		config_report_error(
 			report, b->level->line,
 			"node \"%s\": device \"%s\" is also used for node \"%s\", but a BMC "
@@ -146,19 +183,25 @@ static void compare_uses(const struct use_at *a, const struct use_at *b,
 			report, b->level->line,
 			"node \"%s\": device \"%s\" has the same address (%.60s) as device \"%s\" "
 			"of node \"%s\", so fencing could switch off the wrong node. Correct the "
-			"address, or give each node its own plug",
-			b->node->name, db->name, b->target.address, da->name, a->node->name);
+			"address, or give each node its own %s",
+			b->node->name, db->name, b->target.address, da->name, a->node->name,
+			db->agent && strstr(db->agent, "redfish") ? "device with a systems_uri"
+								  : "plug");
 }
 
 static void compare_levels(const struct config *config, const struct use_at *a,
 			   const struct use_at *b, struct config_report *report)
 {
-	for (uint8_t i = 0; i < a->level->n_devices; i++)
-		for (uint8_t k = 0; k < b->level->n_devices; k++) {
+	struct fence_outlet of_a[FENCE_LEVEL_DEVICES_MAX], of_b[FENCE_LEVEL_DEVICES_MAX];
+	uint8_t n_a = config_fence_outlets(config, a->level, of_a);
+	uint8_t n_b = config_fence_outlets(config, b->level, of_b);
+
+	for (uint8_t i = 0; i < n_a; i++)
+		for (uint8_t k = 0; k < n_b; k++) {
 			struct use_at x = *a, y = *b;
 
-			x.target = target_of(config, &a->level->devices[i]);
-			y.target = target_of(config, &b->level->devices[k]);
+			x.target = target_of(&of_a[i]);
+			y.target = target_of(&of_b[k]);
 			compare_uses(&x, &y, report);
 		}
 }
@@ -170,6 +213,20 @@ static void compare_fencing(const struct config *config, const struct node_confi
 		for (uint8_t k = 0; k < b->n_fence_levels; k++)
 			compare_levels(config, &(struct use_at){a, &a->fence[i], {NULL}},
 				       &(struct use_at){b, &b->fence[k], {NULL}}, report);
+}
+
+static void check_outlets(const struct config *config, const struct node_config *node,
+			  struct config_report *report)
+{
+	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
+
+	for (uint8_t l = 0; l < node->n_fence_levels; l++)
+		if (node->fence[l].n_devices &&
+		    config_fence_outlets(config, &node->fence[l], outlets) == 0)
+			config_report_error(report, node->fence[l].line,
+					    "node \"%s\": a level has at most %d outlets, and each "
+					    "entry in a list of plugs has 1 to %d bytes",
+					    node->name, FENCE_LEVEL_DEVICES_MAX, FENCE_PLUG_MAX);
 }
 
 /* ---- all of it ---- */
@@ -192,6 +249,8 @@ void config_check_fencing(const struct config *config, struct config_report *rep
 {
 	for (uint8_t i = 0; i < config->fencing.n_devices; i++)
 		check_device(config, i, report);
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		check_outlets(config, &config->nodes[n], report);
 	for (uint8_t a = 0; a < config->n_nodes; a++)
 		for (uint8_t b = (uint8_t)(a + 1); b < config->n_nodes; b++)
 			compare_fencing(config, &config->nodes[a], &config->nodes[b], report);

@@ -96,6 +96,7 @@ static void fencing_to_core(const struct config *config, struct core_config *ret
 
 		ret->nodes[i].fence_delay_us = node->fence_delay_us;
 		ret->nodes[i].n_fence_levels = node->n_fence_levels;
+		ret->nodes[i].unverified_levels = (uint8_t)((1U << node->n_fence_levels) - 1);
 		ret->nodes[i].storage_levels = config_storage_levels(config, i);
 		for (uint8_t l = 0; l < node->n_fence_levels; l++)
 			ret->nodes[i].fence_timeout_us[l] = config_fence_level_us(config, i, l);

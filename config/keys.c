@@ -136,6 +136,7 @@ static const struct config_key device[] = {
 	{KEY("agent", fence_agent), AT(fence_device_config, agent), .required = true,
 	 .help = "fence agent, such as fence_ipmilan"},
 	{KEY("cuts", cuts), AT(fence_device_config, cuts), .fallback = "power"},
+	{KEY("check_identity", bool), AT(fence_device_config, check_identity), .fallback = "true"},
 	{KEY("timeout", duration), AT(fence_device_config, timeout_us), .min = SECONDS(1),
 	 .max = SECONDS(600), .fallback = "20s"},
 	{KEY("parameters", fence_parameters), AT(fence_device_config, parameters),

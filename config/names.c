@@ -203,8 +203,6 @@ static void print_watched(struct config_slot *slot)
 
 /* ---- what a level of fencing uses: "device" or "device:plug" ---- */
 
-#define PLUG_LEN_MAX 100
-
 static int find_device(const struct config *config, const char *text, struct config_why *why)
 {
 	size_t n = strcspn(text, ":");
@@ -227,9 +225,9 @@ static int parse_use(const struct config_slot *slot, const char *text, struct co
 	if (device < 0)
 		return device;
 	plug = plug ? plug + 1 : NULL;
-	if (plug && (!*plug || strlen(plug) > PLUG_LEN_MAX))
+	if (plug && (!*plug || strlen(plug) > FENCE_PLUG_MAX))
 		return config_why_set(why, "the plug after ':' must have 1 to %d bytes",
-				      PLUG_LEN_MAX);
+				      FENCE_PLUG_MAX);
 	for (uint8_t i = 0; i < level->n_devices; i++)
 		if (level->devices[i].device == device &&
 		    strcmp(level->devices[i].plug ? level->devices[i].plug : "",
@@ -249,7 +247,7 @@ static void print_uses(struct config_slot *slot)
 
 	for (uint8_t i = 0; i < level->n_devices; i++) {
 		const struct fence_use_config *use = &level->devices[i];
-		char text[NAME_SIZE + PLUG_LEN_MAX + 2];
+		char text[NAME_SIZE + FENCE_PLUG_MAX + 2];
 
 		(void)snprintf(text, sizeof text, "%s%s%s",
 			       slot->config->fencing.devices[use->device].name,

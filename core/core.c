@@ -181,6 +181,7 @@ int core_new(const struct core_config *config, const struct durable_state *durab
 							    : FENCE_CHECK_NONE;
 		c->peers[n].actual_stale = true;
 	}
+	fence_reset_verification(c);
 	*ret = TAKE_PTR(c);
 	return 0;
 }
@@ -196,6 +197,8 @@ static void take_fenced(struct core *c, const struct core_event *event)
 	uint8_t node = event->fenced.node;
 
 	if (node >= c->cfg.n_nodes || is_self(c, node))
+		return;
+	if (!fence_is_verified(c, node, event->fenced.level))
 		return;
 	fence_is_off(c, node, event->fenced.incarnation, event->fenced.since);
 	if (event->fenced.by_person)

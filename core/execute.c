@@ -51,10 +51,23 @@ static ha_time limit(const struct core *c, uint8_t target, uint8_t level)
 	return ha_time_add(c->now, c->cfg.nodes[target].fence_timeout_us[level] + KILL_GRACE_US);
 }
 
+static void exhausted(struct core *c, uint8_t target);
+
 static void try_level(struct core *c, uint8_t target)
 {
 	struct fence_job *job = &c->fence_jobs[target];
 
+	/* An unverified level would prove nothing, and might switch off another machine (X16). */
+	while (!fence_is_verified(c, target, job->level)) {
+		core_say_text(core_say(c, EVENT_FENCE_FAILED, target, job->level + 1U, 1),
+			      "its devices are not verified, so they are not used");
+		job->tries = 0;
+		if (++job->level >= c->cfg.nodes[target].n_fence_levels) {
+			exhausted(c, target);
+			todo(c, TODO_AGAIN);
+			return;
+		}
+	}
 	job->state = FENCE_RUNNING;
 	job->started = c->now;
 	job->deadline = limit(c, target, job->level);
@@ -207,11 +220,22 @@ void execute_done(struct core *c, const struct core_event *event)
 
 		if (job->on_operation == operation)
 			switched_on(c, n, ok, text);
+		else if (job->operation == operation && ok && !fence_is_verified(c, n, job->level))
+			failed(c, n, "its devices lost their verification meanwhile");
 		else if (job->operation == operation && ok)
 			confirmed(c, n, text); /* rule X3: also when it was cancelled */
 		else if (job->operation == operation)
 			failed(c, n, text);
 	}
+}
+
+void execute_set_unverified(struct core *c, uint8_t target, uint8_t levels)
+{
+	struct fence_job *job = &c->fence_jobs[target];
+
+	if (job->state == FENCE_FAILED && (job->unverified & ~levels))
+		job->due = c->now; /* another level can be tried now */
+	job->unverified = levels;
 }
 
 /* The reason for the order has gone. A result that still comes counts (X3). */

@@ -86,6 +86,23 @@ static uint8_t check_of(const struct core *c, unsigned int by, unsigned int targ
 	return c->peers[by].fences[target].check;
 }
 
+bool fence_is_verified(const struct core *c, unsigned int target, unsigned int level)
+{
+	return level < FENCE_LEVELS_MAX && !(c->fence_jobs[target].unverified & 1U << level);
+}
+
+void fence_reset_verification(struct core *c)
+{
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		c->fence_jobs[n].unverified = c->cfg.nodes[n].unverified_levels;
+}
+
+static bool has_verified_level(const struct core *c, unsigned int target)
+{
+	return (~c->fence_jobs[target].unverified &
+		((1U << c->cfg.nodes[target].n_fence_levels) - 1)) != 0;
+}
+
 static bool has_failed(const struct core *c, unsigned int by, unsigned int target)
 {
 	uint8_t state =
@@ -153,6 +170,8 @@ static uint8_t choose_executor(const struct core *c, unsigned int target)
 	if (row->by < c->cfg.n_nodes && row->by_epoch == own(c)->installed.epoch &&
 	    can_work(c, row->by) && (!has_failed(c, row->by, target) || other == NODE_NONE))
 		return row->by;
+	if (other != NODE_NONE && !has_verified_level(c, target))
+		return other;
 	if (check_of(c, c->self, target) != FENCE_CHECK_ERROR && !has_failed(c, c->self, target))
 		return c->self;
 	return other != NODE_NONE ? other : c->self;
@@ -233,6 +252,7 @@ void fence_checked(struct core *c, const struct core_event *event)
 
 	if (target >= c->cfg.n_nodes || is_self(c, target) || check >= FENCE_CHECK_COUNT_)
 		return;
+	execute_set_unverified(c, target, event->fence_check.unverified);
 	row = &c->peers[c->self].fences[target];
 	if (row->check == check)
 		return;

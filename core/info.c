@@ -158,6 +158,7 @@ void core_peer_info(const struct core *c, uint8_t node, ha_time now, struct core
 		.kernel_rtt_us = p->kernel.rtt_us,
 		.heard_by_peer = p->verified && h->peer[c->self].heard,
 		.incarnation = h->incarnation,
+		.alive_at = p->verified ? h->peer[c->self].stamp : HA_TIME_ZERO,
 		.silence_us = is_self(c, node) ? 0 : p->silence_us + ha_time_since(now, c->now),
 		.quarantine_us =
 			p->quarantine_until.us ? ha_time_since(p->quarantine_until, now) : 0,

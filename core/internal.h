@@ -257,6 +257,7 @@ struct fence_job {
 	bool cancelled; /* the try was cancelled; its answer still comes */
 	uint8_t why;	/* it was cancelled (enum cancel) */
 	uint8_t on_level;
+	uint8_t unverified;    /* bit by level: it is not used and confirms nothing (rule X16) */
 	uint32_t operation;    /* while RUNNING */
 	uint32_t on_operation; /* switches it on again; 0: none */
 	uint32_t rounds;       /* through all levels that failed, since it was heard or confirmed */

@@ -261,6 +261,7 @@ static void carry_over(const struct core *old, struct core *c, const struct map 
 			c->peers[c->self].fences[n].check =
 				has ? FENCE_CHECK_UNKNOWN : FENCE_CHECK_NONE;
 	}
+	fence_reset_verification(c);
 	if (c->ready_hash == c->cfg.config_hash)
 		operate_config_ready(c, &(struct core_event){0});
 	own(c)->intent_digest = intent_digest(c);

@@ -120,6 +120,7 @@ int core_resume(struct core *c, const struct core_config *config,
 	c->actions = NULL;
 	memset(&c->out, 0, sizeof c->out);
 	drop_operations(c);
+	fence_reset_verification(c);
 	drop_monitors(c);
 	drop_questions(c);
 	drop_reports(c);

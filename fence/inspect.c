@@ -73,7 +73,8 @@ void fence_inspect(const struct config *config, struct config_report *report)
 		for (uint8_t k = i; r >= 0 && k < config->fencing.n_devices; k++) {
 			if (strcmp(devices[k].agent, devices[i].agent) != 0)
 				continue;
-			const char *refusal = fence_metadata_refusal(meta, &devices[k]);
+			const char *refusal =
+				fence_metadata_refusal(meta, &devices[k], plugs_of(config, k) > 0);
 
 			done[k] = true;
 			of.device = &devices[k];

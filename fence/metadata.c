@@ -21,9 +21,10 @@ struct reader {
 };
 
 static const char *const action_names[FENCE_META_ACTION_COUNT_] = {
-	[FENCE_META_OFF] = "off",	[FENCE_META_REBOOT] = "reboot",
-	[FENCE_META_STATUS] = "status", [FENCE_META_RESET] = "reset",
-	[FENCE_META_CYCLE] = "cycle",	[FENCE_META_DIAG] = "diag",
+	[FENCE_META_OFF] = "off",	    [FENCE_META_REBOOT] = "reboot",
+	[FENCE_META_STATUS] = "status",	    [FENCE_META_RESET] = "reset",
+	[FENCE_META_CYCLE] = "cycle",	    [FENCE_META_DIAG] = "diag",
+	[FENCE_META_IDENTIFY] = "identify",
 };
 
 /* False: it was refused. */
@@ -155,9 +156,23 @@ int fence_metadata_parse(const char *text, size_t n, struct fence_metadata *ret,
 
 /* ---- questions ---- */
 
-const char *fence_metadata_refusal(const struct fence_metadata *meta,
-				   const struct fence_device_config *device)
+/* Agents for a single machine list `plug` too, but only as an alias of `ip`, with port_as_ip. */
+static bool ignores_plug(const struct fence_metadata *meta,
+			 const struct fence_device_config *device)
 {
+	if (fence_metadata_find(meta, "port_as_ip"))
+		return !config_fence_parameter(device, "port_as_ip");
+	return !fence_metadata_find(meta, "plug") && !fence_metadata_find(meta, "port");
+}
+
+const char *fence_metadata_refusal(const struct fence_metadata *meta,
+				   const struct fence_device_config *device, bool plug)
+{
+	plug = plug || config_fence_parameter(device, "plug") ||
+	       config_fence_parameter(device, "port");
+	if (plug && ignores_plug(meta, device))
+		return "the fence agent ignores plugs, and could switch off another machine. Remove "
+		       "the plug, and select the machine with a parameter (Redfish: systems_uri)";
 	if (meta->isolates && device->cuts == FENCE_CUTS_POWER)
 		return "the fence agent cuts off storage or network, not power, which never proves "
 		       "that a node is off. Use one that switches power, or set cuts = "

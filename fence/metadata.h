@@ -18,6 +18,7 @@ enum fence_meta_action {
 	FENCE_META_RESET,
 	FENCE_META_CYCLE,
 	FENCE_META_DIAG,
+	FENCE_META_IDENTIFY,
 	FENCE_META_ACTION_COUNT_
 };
 
@@ -70,9 +71,10 @@ typedef void fence_metadata_check_fn(const struct fence_metadata *meta,
 fence_metadata_check_fn fence_metadata_check;
 
 /* NULL, or why a device with this agent cannot fence a node as it is configured: what does not
- * switch power never proves that a node is off. */
+ * switch power never proves that a node is off, nor does an agent that ignores its plug. `plug`: a
+ * level names a plug of the device. */
 const char *fence_metadata_refusal(const struct fence_metadata *meta,
-				   const struct fence_device_config *device);
+				   const struct fence_device_config *device, bool plug);
 
 /* ---- what follows runs the agents, and waits for them ---- */
 

@@ -171,10 +171,6 @@ void fence_metadata_check(const struct fence_metadata *meta,
 	check_pairs(&check, device->parameters, false);
 	check_pairs(&check, device->secrets, true);
 	check_needed(&check);
-	if (plugs > 0 && !fence_metadata_find(meta, "plug"))
-		say(&check,
-		    "the fence agent has no plugs. Select the outlet with a parameter of the "
-		    "device");
 	if (!fence_metadata_offers(meta, FENCE_META_OFF))
 		say(&check, "the fence agent has no action \"off\" and cannot fence a node");
 	if (!fence_metadata_offers(meta, FENCE_META_STATUS) &&

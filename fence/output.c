@@ -83,6 +83,23 @@ void fence_output_text(const struct proc_output *output, const struct fence_secr
 	fence_text_clean(data, (size_t)(end - data), secrets, text, size);
 }
 
+void fence_output_value(const struct proc_output *output, const struct fence_secrets *secrets,
+			const char *key, char *text, size_t size)
+{
+	size_t length = strlen(key);
+
+	text[0] = '\0';
+	for (size_t at = 0, n; at < output->n; at += n + 1) {
+		const char *line = output->data + at, *end = memchr(line, '\n', output->n - at);
+
+		n = end ? (size_t)(end - line) : output->n - at;
+		if (n > length && memcmp(line, key, length) == 0 && line[length] == '=') {
+			fence_text_clean(line + length + 1, n - length - 1, secrets, text, size);
+			return;
+		}
+	}
+}
+
 static bool is_word_part(const char *data, size_t n, size_t i)
 {
 	return i < n && (isalnum((unsigned char)data[i]) || data[i] == '_');

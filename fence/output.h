@@ -23,6 +23,9 @@ void fence_output_text(const struct proc_output *output, const struct fence_secr
 /* The same for any text: of several lines the last one. */
 void fence_text_clean(const char *data, size_t n, const struct fence_secrets *secrets, char *text,
 		      size_t size);
+/* The value of the first line "key=value", cleaned like the above; "" if there is none. */
+void fence_output_value(const struct proc_output *output, const struct fence_secrets *secrets,
+			const char *key, char *text, size_t size);
 /* The output has the word "off", or is empty. A `status` that ends with 2 for another reason (a
  * shell or an interpreter that found a mistake does so) always prints something. */
 bool fence_output_allows_off(const struct proc_output *output);

@@ -26,6 +26,8 @@ struct level {
 	struct fence_metadata *meta; /* of one unit at a time */
 	struct fence_metadata_reading reading[FENCE_LEVEL_DEVICES_MAX];
 	struct fence_end end;
+	unsigned int identifies;		     /* units whose agents offer "identify" */
+	uint64_t status_us[FENCE_LEVEL_DEVICES_MAX]; /* duration of the last check's "status" */
 };
 
 /* ---- words ---- */
@@ -162,13 +164,33 @@ static size_t same_agent(const struct fence_work *work, size_t i)
 	return k;
 }
 
-/* Our agents switch power. Whether others do is in their metadata, read while they work. */
+/* Our agents switch power, so "off" does not wait for their metadata. A check reads them too. */
+static bool needs_metadata(const struct level *level, size_t i)
+{
+	enum fence_unit_kind kind = level->work->unit[i].kind;
+
+	return same_agent(level->work, i) == i &&
+	       (kind == FENCE_UNIT_FOREIGN ||
+		(kind == FENCE_UNIT_OWN && level->task->verb == FENCE_VERB_CHECK));
+}
+
+/* Notes what the metadata of unit i, which were read last, offer; returns why they refuse it. */
+static const char *take_metadata(struct level *level, size_t i)
+{
+	const struct fence_unit *unit = &level->work->unit[i];
+
+	if (unit->device->check_identity && fence_metadata_offers(level->meta, FENCE_META_IDENTIFY))
+		level->identifies |= 1U << i;
+	return fence_metadata_refusal(level->meta, unit->device, unit->plug);
+}
+
+/* Whether an agent switches power is in its metadata, which are read while it works. */
 static void begin_asking(struct level *level)
 {
 	struct fence_work *work = level->work;
 
 	for (size_t i = 0; i < work->n; i++)
-		if (work->unit[i].kind == FENCE_UNIT_FOREIGN && same_agent(work, i) == i)
+		if (needs_metadata(level, i))
 			fence_metadata_begin(&level->reading[i], work->unit[i].path,
 					     ha_time_since(work->until, clock_boot()) + 1);
 }
@@ -180,9 +202,9 @@ static bool judge_agent(struct level *level, size_t i)
 	bool ok = true;
 
 	for (size_t k = i; k < work->n; k++) {
-		const char *refusal = fence_metadata_refusal(level->meta, work->unit[k].device);
+		const char *refusal = same_agent(work, k) == i ? take_metadata(level, k) : NULL;
 
-		if (same_agent(work, k) == i && refusal)
+		if (refusal)
 			ok = refuse(level, k, refusal);
 	}
 	return ok;
@@ -198,7 +220,7 @@ static bool cut_power(struct level *level, bool good)
 	for (size_t i = 0; i < work->n; i++) {
 		char why[FENCE_METADATA_WHY] = "";
 
-		if (work->unit[i].kind != FENCE_UNIT_FOREIGN || same_agent(work, i) != i)
+		if (!needs_metadata(level, i))
 			continue;
 		if (!good)
 			proc_watch_kill(&level->reading[i].process);
@@ -274,7 +296,62 @@ static bool check(struct level *level)
 			monitor.mask |= 1U << i;
 	if (monitor.mask && !fence_work_run(work, &monitor))
 		return failed(level, monitor.mask, "monitor");
-	return !readable(work) || look(level);
+	if (readable(work) && !look(level))
+		return false;
+	for (size_t i = 0; i < work->n; i++)
+		level->status_us[i] = readable(work) & 1U << i ? work->result[i].took_us : 0;
+	return true;
+}
+
+static bool identify(struct level *level)
+{
+	const struct fence_action action = {
+		.name = "identify", .extra = "", .mask = level->identifies, .identifies = true};
+
+	return fence_work_run(level->work, &action) || failed(level, action.mask, action.name);
+}
+
+/*
+ * Adds a failed step "timing" for each unit whose timeout is too short to confirm "off".
+ * That takes up to four sessions, each as long as a "status": the agents of fence-agents read the
+ * state, switch, and read it again, and then we read it. Ours need three.
+ */
+static bool check_timing(struct level *level)
+{
+	struct fence_work *work = level->work;
+	bool ok = true;
+
+	for (size_t i = 0; i < work->n; i++) {
+		const struct fence_unit *unit = &work->unit[i];
+		unsigned int sessions = unit->kind == FENCE_UNIT_OWN && work->n == 1 ? 3 : 4;
+		uint64_t needed_us = sessions * level->status_us[i];
+		struct fence_result *r = &work->result[i];
+
+		if (needed_us <= unit->device->timeout_us)
+			continue;
+		*r = (struct fence_result){0};
+		(void)snprintf(r->text, sizeof r->text,
+			       "the timeout of %g s is too short: reading the power state took "
+			       "%.1f s, so switching off needs about %.1f s. Set timeout = \"%us\"",
+			       (double)unit->device->timeout_us / USEC_PER_SEC,
+			       (double)level->status_us[i] / USEC_PER_SEC,
+			       (double)needed_us / USEC_PER_SEC,
+			       (unsigned int)(needed_us * 3 / 2 / USEC_PER_SEC + 1));
+		fence_work_say(work, i, "timing");
+		ok = refuse(level, i, r->text);
+	}
+	return ok;
+}
+
+/* Finds a device whose "off" would not count, in good time. */
+static bool periodic_check(struct level *level)
+{
+	begin_asking(level);
+	if (!cut_power(level, check(level)) || !identify(level))
+		return false;
+	/* The failed step marks the device, but the readings of a slow device are still true. */
+	(void)check_timing(level);
+	return true;
 }
 
 /* ---- what an agent offers ---- */
@@ -324,7 +401,7 @@ static bool test(struct level *level)
 			ok = false;
 			continue;
 		}
-		refusal = fence_metadata_refusal(level->meta, work->unit[i].device);
+		refusal = take_metadata(level, i);
 		if (refusal)
 			take_problem(refusal, &found);
 		level->task->check(level->meta, work->unit[i].device, work->unit[i].plug ? 2 : 0,
@@ -332,7 +409,7 @@ static bool test(struct level *level)
 		ok = ok && work->result[i].ok;
 		fence_work_say(work, i, "metadata");
 	}
-	return ok && check(level);
+	return ok && check(level) && identify(level) && check_timing(level);
 }
 
 /* reset and cycle of one device, as far as its agent has them: by its action, or by a reboot that
@@ -346,6 +423,9 @@ static bool one_action(struct level *level, enum fence_meta_action wanted, struc
 	ret->name = fence_verb_to_string(level->task->verb);
 	if (fence_metadata_offers(level->meta, wanted))
 		return true;
+	/* Agents report a refused cycle as a success, so another node is cycled with readings. */
+	if (wanted == FENCE_META_CYCLE && level->task->self != level->task->target)
+		return false;
 	if (wanted == FENCE_META_DIAG || !method ||
 	    !fence_metadata_has_option(level->meta, method, "cycle") ||
 	    !fence_metadata_offers(level->meta, FENCE_META_REBOOT))
@@ -376,8 +456,13 @@ static bool interrupt(struct level *level, enum fence_meta_action wanted)
 		return off_and_on(level);
 	if (!ask(level, 0))
 		return false;
-	if (one_action(level, wanted, &action))
-		return fence_work_run(level->work, &action) || failed(level, 1, action.name);
+	if (one_action(level, wanted, &action)) {
+		if (!fence_work_run(level->work, &action))
+			return failed(level, 1, action.name);
+		if (action.extra[0])
+			add_text(level, 0, "the agent reports success, which was not confirmed");
+		return true;
+	}
 	if (wanted == FENCE_META_DIAG)
 		return refuse(level, 0, "its fence agent has no action diag");
 	return off_and_on(level);
@@ -400,9 +485,8 @@ static bool carry_out(struct level *level)
 		return level->task->check && test(level);
 	case FENCE_VERB_STATUS:
 		return look(level);
-	case FENCE_VERB_CHECK: /* finds a device whose `off` would not count, in good time */
-		begin_asking(level);
-		return cut_power(level, check(level));
+	case FENCE_VERB_CHECK:
+		return periodic_check(level);
 	case FENCE_VERB_COUNT_:
 	default:
 		return false;
@@ -424,14 +508,16 @@ static bool prepare(struct level *level, bool inband)
 
 	work->arena.used = 0;
 	work->secrets.n = 0;
-	work->n = from->n_devices;
+	work->n = config_fence_outlets(task->config, from, work->outlet);
+	if (work->n == 0)
+		return false; /* the check of the configuration has refused it */
 	for (size_t i = 0; i < work->n; i++) {
 		char why[SECRET_WHY] = "";
 		int r;
 
 		work->unit[i] = (struct fence_unit){
-			.device = &task->config->fencing.devices[from->devices[i].device],
-			.plug = from->devices[i].plug,
+			.device = work->outlet[i].device,
+			.plug = work->outlet[i].plug[0] ? work->outlet[i].plug : NULL,
 		};
 		r = fence_unit_prepare(&work->unit[i], &what, &work->arena, &work->secrets, why);
 		if (r >= 0)
@@ -494,6 +580,7 @@ static int work_through(const struct fence_task *task, struct fence_work *work)
 	bool ok;
 
 	work->out = task->out;
+	work->patience = task->verb == FENCE_VERB_TEST ? FENCE_TEST_PATIENCE : 1;
 	work->until = ha_time_add(
 		begin, fence_verb_limit_us(task->config, task->target, task->level, task->verb));
 	work->signals = open_signals();

@@ -13,7 +13,8 @@
 #include "fence/unit.h"
 #include "include/fence.h"
 
-#define FENCE_OUTPUT_KEPT 8192
+#define FENCE_OUTPUT_KEPT     8192
+#define FENCE_IDENTIFIER_SIZE 80
 
 struct fence_result {
 	bool ok;
@@ -21,10 +22,12 @@ struct fence_result {
 	enum fence_power_word power;
 	uint64_t took_us;
 	char text[FENCE_TEXT];
+	char uuid[FENCE_IDENTIFIER_SIZE], serial[FENCE_IDENTIFIER_SIZE]; /* action "identify" */
 };
 
 struct fence_work {
 	size_t n;
+	struct fence_outlet outlet[FENCE_LEVEL_DEVICES_MAX];
 	struct fence_unit unit[FENCE_LEVEL_DEVICES_MAX];
 	struct proc_watch process[FENCE_LEVEL_DEVICES_MAX];
 	struct proc_output output[FENCE_LEVEL_DEVICES_MAX];
@@ -34,9 +37,10 @@ struct fence_work {
 	struct secret_arena arena;
 	struct fence_secrets secrets;
 	ha_time until;
-	int signals; /* signalfd */
-	int out;     /* where lines go */
-	bool ended;  /* by a signal, or whoever asked has gone */
+	unsigned int patience; /* an agent may take this multiple of its device's timeout */
+	int signals;	       /* signalfd */
+	int out;	       /* where lines go */
+	bool ended;	       /* by a signal, or whoever asked has gone */
 };
 
 /* One step: what the units of `mask` are told. */
@@ -44,7 +48,8 @@ struct fence_action {
 	const char *name;  /* "off" */
 	const char *extra; /* a further line of parameters, or "" */
 	unsigned int mask;
-	bool reads; /* exit code 2 means off */
+	bool reads;	 /* exit code 2 means off */
+	bool identifies; /* the output has lines "uuid=", "serial=" and "name=" */
 };
 /* Runs the agent of each unit of the mask, and prints its line as it ends. True: all are ok. */
 bool fence_work_run(struct fence_work *work, const struct fence_action *action);

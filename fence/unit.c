@@ -113,8 +113,11 @@ static bool left_out(const struct fence_unit *unit, const struct fence_unit_for 
 static void add_parameters(const struct fence_unit *unit, const struct fence_unit_for *what,
 			   struct lines *lines)
 {
-	add_bytes(lines, "nodename=", 9);
-	add_line(lines, what->nodename);
+	/* To fence_pve, `nodename` is the Proxmox host and not the target. */
+	if (!config_fence_agent_is(unit->device, "fence_pve")) {
+		add_bytes(lines, "nodename=", 9);
+		add_line(lines, what->nodename);
+	}
 	if (is_own(unit->device->agent)) {
 		add_bytes(lines, "server_local=", 13);
 		add_line(lines, what->self);

@@ -46,10 +46,11 @@ uint64_t fence_verb_limit_us(const struct config *config, uint8_t target, uint8_
 	case FENCE_VERB_RESET: /* metadata are read first, and off and on may follow */
 	case FENCE_VERB_CYCLE:
 	case FENCE_VERB_DIAG:
-	case FENCE_VERB_TEST:
 		return METADATA_US + 2 * us;
-	case FENCE_VERB_CHECK: /* monitor and status */
-		return 2 * us;
+	case FENCE_VERB_TEST:
+		return METADATA_US + 3 * us * FENCE_TEST_PATIENCE;
+	case FENCE_VERB_CHECK: /* monitor, status and identify */
+		return 3 * us;
 	case FENCE_VERB_OFF:
 	case FENCE_VERB_ON:
 	case FENCE_VERB_STATUS:
@@ -86,6 +87,35 @@ static bool take_time(const json_t *line, uint64_t *ret_us)
 	return true;
 }
 
+static int power_from_string(const char *word)
+{
+	for (unsigned int i = 0; i < sizeof power_names / sizeof *power_names; i++)
+		if (strcmp(word, power_names[i]) == 0)
+			return (int)i;
+	return -EINVAL;
+}
+
+/* The members that a step may omit. */
+static bool take_reading(const json_t *line, struct fence_step *step)
+{
+	json_int_t outlet = json_integer_value(json_object_get(line, "outlet"));
+	char state[16], uuid[FENCE_TEXT], serial[FENCE_TEXT];
+	int power;
+
+	if (outlet < 0 || outlet >= FENCE_LEVEL_DEVICES_MAX ||
+	    !take_string(line, "state", state, sizeof state) ||
+	    !take_string(line, "uuid", uuid, sizeof uuid) ||
+	    !take_string(line, "serial", serial, sizeof serial))
+		return false;
+	power = *state ? power_from_string(state) : FENCE_READ_UNKNOWN;
+	if (power < 0)
+		return false;
+	step->outlet = (uint8_t)outlet;
+	step->power = (uint8_t)power;
+	step->identity = fence_identity_parse(uuid, serial, "");
+	return true;
+}
+
 static bool take_step(const json_t *line, struct fence_step *step)
 {
 	step->ok = json_is_true(json_object_get(line, "ok"));
@@ -93,13 +123,15 @@ static bool take_step(const json_t *line, struct fence_step *step)
 	       take_string(line, "plug", step->plug, sizeof step->plug) &&
 	       take_string(line, "step", step->step, sizeof step->step) &&
 	       take_string(line, "text", step->text, sizeof step->text) &&
-	       take_time(line, &step->took_us) && step->device[0] && step->step[0];
+	       take_time(line, &step->took_us) && step->device[0] && step->step[0] &&
+	       take_reading(line, step);
 }
 
 static bool take_end(const json_t *line, struct fence_line *ret)
 {
 	struct fence_end *end = &ret->end;
 	char result[16], state[16];
+	int power;
 
 	if (!take_string(line, "result", result, sizeof result) ||
 	    !take_string(line, "state", state, sizeof state) ||
@@ -111,12 +143,11 @@ static bool take_end(const json_t *line, struct fence_line *ret)
 	end->ok = ret->confirmed || strcmp(result, "done") == 0;
 	if (!end->ok && strcmp(result, "failed") != 0)
 		return false;
-	for (unsigned int i = 0; i < sizeof power_names / sizeof *power_names; i++)
-		if (strcmp(state, power_names[i]) == 0) {
-			end->power = (uint8_t)i;
-			return !ret->confirmed || i == FENCE_READ_OFF;
-		}
-	return false;
+	power = power_from_string(state);
+	if (power < 0)
+		return false;
+	end->power = (uint8_t)power;
+	return !ret->confirmed || power == FENCE_READ_OFF;
 }
 
 int fence_line_parse(const char *text, size_t n, struct fence_line *ret)

@@ -46,10 +46,14 @@ void fence_work_say(struct fence_work *work, size_t i, const char *step)
 	const char *plug = work->unit[i].plug;
 
 	print_line(work,
-		   json_pack("{s:s, s:o, s:s, s:b, s:I, s:o}", "device", work->unit[i].device->name,
-			     "plug", plug ? text_json(plug, NAME_SIZE) : json_null(), "step", step,
-			     "ok", r->ok, "took_us", (json_int_t)r->took_us, "text",
-			     text_json(r->text, sizeof r->text)));
+		   json_pack("{s:s, s:o, s:i, s:s, s:b, s:I, s:o, s:s, s:o, s:o}", "device",
+			     work->unit[i].device->name, "plug",
+			     plug ? text_json(plug, NAME_SIZE) : json_null(), "outlet", (int)i,
+			     "step", step, "ok", r->ok, "took_us", (json_int_t)r->took_us, "text",
+			     text_json(r->text, sizeof r->text), "state",
+			     fence_power_word_to_string(r->power), "uuid",
+			     text_json(r->uuid, sizeof r->uuid), "serial",
+			     text_json(r->serial, sizeof r->serial)));
 }
 
 void fence_work_end(struct fence_work *work, const char *result, const struct fence_end *end)
@@ -62,9 +66,25 @@ void fence_work_end(struct fence_work *work, const char *result, const struct fe
 
 /* ---- one agent ---- */
 
-/* Exit codes of the interface: 0 is success; of a reading 0 is on and 2 off. */
-static void judge(struct fence_work *work, size_t i, bool reads)
+/* Keeps the identifiers, and describes the machine in the text of the result. */
+static void take_identity(struct fence_work *work, size_t i)
 {
+	struct fence_result *r = &work->result[i];
+	char name[FENCE_IDENTIFIER_SIZE], text[FENCE_TEXT];
+
+	fence_output_value(&work->output[i], &work->secrets, "name", name, sizeof name);
+	fence_output_value(&work->output[i], &work->secrets, "uuid", r->uuid, sizeof r->uuid);
+	fence_output_value(&work->output[i], &work->secrets, "serial", r->serial, sizeof r->serial);
+	(void)snprintf(text, sizeof text, "%.64s%s%s%.64s%sUUID %.64s", name, *name ? ", " : "",
+		       *r->serial ? "serial number " : "", r->serial, *r->serial ? ", " : "",
+		       *r->uuid ? r->uuid : "unknown");
+	memcpy(r->text, text, sizeof text);
+}
+
+/* Exit codes of the interface: 0 is success; of a reading 0 is on and 2 off. */
+static void judge(struct fence_work *work, size_t i, const struct fence_action *action)
+{
+	const bool reads = action->reads;
 	const struct proc_end end = work->process[i].end;
 	struct fence_result *r = &work->result[i];
 	bool exited = end.how == PROC_EXITED && !end.cut;
@@ -80,7 +100,11 @@ static void judge(struct fence_work *work, size_t i, bool reads)
 		r->ok = true;
 	}
 	fence_output_text(&work->output[i], &work->secrets, printed, sizeof printed);
+	if (r->ok && action->identifies)
+		take_identity(work, i);
 	explicit_bzero(work->kept[i], sizeof work->kept[i]);
+	if (r->ok && action->identifies)
+		return;
 	if (r->ok && !strstr(printed, "Success") && !strstr(printed, "Status"))
 		return; /* warnings of an interpreter, and the like */
 	if (exited && printed[0])
@@ -111,11 +135,11 @@ static void start(struct fence_work *work, const struct fence_action *action, si
 {
 	const struct fence_unit *unit = &work->unit[i];
 	uint64_t left_us = ha_time_since(work->until, clock_boot());
+	uint64_t timeout_us = unit->device->timeout_us * work->patience;
 	struct proc_program program = {
 		.argv = (char *[]){(char *)(uintptr_t)unit->path, NULL},
 		.env = fence_environment,
-		.limit_us =
-			left_us < unit->device->timeout_us ? left_us + 1 : unit->device->timeout_us,
+		.limit_us = left_us < timeout_us ? left_us + 1 : timeout_us,
 		.ends_with_us = true,
 	};
 	_cleanup_close_ int input = -1;
@@ -150,7 +174,7 @@ static bool start_waiting(struct fence_work *work, const struct fence_action *ac
 		work->waiting &= ~(1U << i);
 		start(work, action, i);
 		if (work->process[i].pid <= 0) {
-			judge(work, i, action->reads);
+			judge(work, i, action);
 			fence_work_say(work, i, action->name);
 		}
 	}
@@ -193,7 +217,7 @@ static void serve(struct fence_work *work, const struct fence_action *action)
 		proc_watch_serve(p);
 		if (p->pid > 0)
 			continue;
-		judge(work, i, action->reads);
+		judge(work, i, action);
 		fence_work_say(work, i, action->name);
 	}
 }

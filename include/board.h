@@ -71,11 +71,19 @@ struct network_problems {
 	char text[NETWORK_PROBLEM_COUNT_][EVENT_TEXT_SIZE];
 };
 
+/* How far the fencing of a node is verified, according to all nodes that are heard. */
+struct fence_summary {
+	uint8_t verification;	     /* enum fence_verification */
+	char fault[FENCE_TEXT];	     /* why a level is not trusted; "": none was seen to be wrong */
+	char on_failure[FENCE_TEXT]; /* why it could not be switched on again from here; or "" */
+};
+
 struct board_node {
 	char no_commands[BOARD_TEXT_SIZE]; /* why commands do not reach it; "": they do */
 	bool off_disk;			   /* a member that has not written to the quorum disk */
 	uint64_t fence_failed_wall_us;	   /* of the newest order to switch it off; 0: it has not */
 	char fence_failure[FENCE_TEXT];
+	struct fence_summary fence;
 	struct hb_link_stats links[LINKS_MAX]; /* as of `links_at` */
 	struct network_problems network;
 };
@@ -87,6 +95,7 @@ struct fence_device {
 	uint8_t target, level;
 	char target_name[NAME_SIZE], device[NAME_SIZE], plug[NAME_SIZE];
 	enum fence_device_state state;
+	uint8_t verification; /* enum fence_verification */
 	uint64_t checked_wall_us, took_us;
 	char text[FENCE_TEXT];
 	uint64_t last_off_us, longest_off_us;

@@ -127,9 +127,9 @@ struct monitor_config {
 	uint8_t limit_percent; /* disk: used space that is an error */
 };
 
-#define FENCE_DEVICES_MAX	32
-#define FENCE_PARAMETERS_MAX	32 /* of a device, and as many secrets */
-#define FENCE_LEVEL_DEVICES_MAX 8
+#define FENCE_DEVICES_MAX    32
+#define FENCE_PARAMETERS_MAX 32	 /* of a device, and as many secrets */
+#define FENCE_PLUG_MAX	     100 /* bytes */
 
 enum fence_cuts { FENCE_CUTS_POWER, FENCE_CUTS_STORAGE };
 
@@ -140,6 +140,7 @@ struct fence_device_config {
 	char comment[128];
 	char *agent;	     /* a name in /usr/sbin or /usr/libexec/holdfast, or a path */
 	uint8_t cuts;	     /* enum fence_cuts */
+	bool check_identity; /* compare the identity that it reports with the node's (rule X18) */
 	uint64_t timeout_us; /* of one try of what is ordered, with the reading of its state */
 	char **parameters;   /* "name=value", NULL-terminated; NULL: none */
 	char **secrets;	     /* "name=file": what stands in the file's first line */
@@ -156,6 +157,12 @@ struct fence_level_config {
 	unsigned int line;
 	uint8_t n_devices;
 	struct fence_use_config devices[FENCE_LEVEL_DEVICES_MAX];
+};
+
+/* What one call of a fence agent acts on: a device and at most one plug. */
+struct fence_outlet {
+	const struct fence_device_config *device;
+	char plug[FENCE_PLUG_MAX + 1]; /* "": the parameters of the device select it */
 };
 
 struct fencing_config {
@@ -467,6 +474,17 @@ bool config_relies_on_watchdogs(const struct config *config);
 /* The time of one try of a level: its devices are ordered side by side, several plugs of one device
  * one after the other. 0: there is no such level. */
 uint64_t config_fence_level_us(const struct config *config, uint8_t node, uint8_t level);
+/*
+ * The outlets of a level. A list of plugs ("pdu:1,2", or the same in the parameter `plug`) gives
+ * one outlet for each, because many agents act on only one entry of a list. Returns their number,
+ * or 0 if they do not fit, which the check of a configuration refuses. `ret` points into `config`.
+ */
+uint8_t config_fence_outlets(const struct config *config, const struct fence_level_config *level,
+			     struct fence_outlet ret[FENCE_LEVEL_DEVICES_MAX]);
+/* The value of a parameter that is not a secret, owned by `device`; NULL: it is not set. */
+const char *config_fence_parameter(const struct fence_device_config *device, const char *name);
+/* Whether the file name of the device's agent is `agent`. */
+bool config_fence_agent_is(const struct fence_device_config *device, const char *agent);
 
 const char *config_monitor_type_to_string(enum monitor_type type);
 

@@ -145,6 +145,7 @@ struct core_event {
 			uint64_t incarnation; /* newest one known to be dead; 0: none is known */
 			ha_time since;	/* it was off at some time since then; ZERO: unknown */
 			bool by_person; /* on a person's order: it is to stay off (rule X12) */
+			uint8_t level;	/* of the devices that read "off", from 0 (rule X16) */
 		} fenced;
 		struct {
 			uint32_t operation;
@@ -154,6 +155,7 @@ struct core_event {
 		struct {
 			uint8_t target, check; /* node, enum fence_check */
 			const char *text;
+			uint8_t unverified; /* bit by level: it confirms nothing (rule X16) */
 		} fence_check;
 		struct {
 			uint16_t group;
@@ -489,6 +491,7 @@ struct core_peer_info {
 	uint64_t kernel_rtt_us; /* of the newest answer */
 	uint8_t heard_by_peer;	/* bit 0: the peer says it hears us */
 	uint64_t incarnation;
+	ha_time alive_at;	/* it sent a heartbeat after this time, on our clock */
 	uint64_t silence_us;	/* since the newest beat on any link */
 	uint64_t quarantine_us; /* left of its quarantine */
 	bool keeps_us_out;	/* it has quarantined this node */

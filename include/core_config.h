@@ -7,7 +7,8 @@
 
 #include "include/cluster.h"
 
-#define FENCE_LEVELS_MAX 8
+#define FENCE_LEVELS_MAX	8
+#define FENCE_LEVEL_DEVICES_MAX 8
 
 struct core_node_config {
 	char name[NAME_SIZE];
@@ -16,6 +17,8 @@ struct core_node_config {
 	bool removed; /* only its number is left (rule J8) */
 	uint8_t n_fence_levels;
 	uint8_t storage_levels; /* bit by level: it cuts off storage, not power (rule X13) */
+	/* bit by level: not verified (rule X16), until CORE_EVENT_FENCE_CHECK says otherwise */
+	uint8_t unverified_levels;
 	uint64_t fence_timeout_us[FENCE_LEVELS_MAX]; /* of one try of a level */
 	uint64_t fence_delay_us;		     /* in a tie (rule X10) */
 };

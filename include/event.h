@@ -113,6 +113,7 @@ enum event_id {
 	EVENT_WATCHDOG_SILENT = 366, /* no more pets: why */
 	EVENT_WATCHDOG_CLOSED = 367,
 	EVENT_NODE_NEEDED = 368, /* a group cannot run without it: switched on if it is off (X15) */
+	EVENT_FENCE_VERIFICATION = 369, /* how far a level of devices is verified has changed */
 	/* 4xx: groups and resources */
 	EVENT_GROUP_PLACED = 400, /* the coordinator chose an owner: why, where */
 	EVENT_GROUP_STARTING = 401,

@@ -8,6 +8,7 @@
  */
 
 #include "include/config.h"
+#include "include/fence_evidence.h"
 
 #include <stdbool.h>
 
@@ -27,9 +28,37 @@ enum fence_verb {
 const char *fence_verb_to_string(enum fence_verb verb); /* as the tool is told */
 /* -EINVAL */
 _must_check_ int fence_verb_from_string(const char *word);
+/* A test waits this multiple of a device's timeout, in order to measure a device that is slow. */
+#define FENCE_TEST_PATIENCE 3
 /* How long the process may take for one level. */
 uint64_t fence_verb_limit_us(const struct config *config, uint8_t target, uint8_t level,
 			     enum fence_verb verb);
+
+/* ---- identities (rule X18) ---- */
+
+#define FENCE_UUID_SIZE 16
+
+/* What identifies a machine. A field of zeros is unknown. */
+struct fence_identity {
+	uint8_t uuid[FENCE_UUID_SIZE]; /* in the byte order of its source */
+	uint64_t serials[2];	       /* hashes of the system's and the board's serial number */
+};
+
+/* Empty, malformed and placeholder values become unknown. Pure. */
+struct fence_identity fence_identity_parse(const char *uuid, const char *serial,
+					   const char *board_serial);
+/* The identity of this machine, from a directory such as /sys/class/dmi/id. */
+struct fence_identity fence_identity_read(const char *directory);
+bool fence_identity_is_known(const struct fence_identity *identity);
+/*
+ * Whether a device that reports `device` controls node `target`. With FENCE_MATCH_NO, *ret_node is
+ * the node that it controls instead, or NODE_NONE for a machine outside the cluster. Pure.
+ */
+enum fence_match fence_identity_match(const struct fence_identity *device,
+				      const struct fence_identity nodes[NODES_MAX], uint8_t target,
+				      uint8_t *ret_node);
+
+/* ---- the process ---- */
 
 /* One device has ended one step. */
 struct fence_step {
@@ -38,9 +67,11 @@ struct fence_step {
 	bool ok;
 	uint64_t took_us;
 	char text[FENCE_TEXT];
+	uint8_t outlet;			/* index in config_fence_outlets() */
+	uint8_t power;			/* enum fence_power_word; step "status" */
+	struct fence_identity identity; /* step "identify" */
 };
 
-enum fence_power_word { FENCE_READ_UNKNOWN, FENCE_READ_ON, FENCE_READ_OFF };
 const char *fence_power_word_to_string(enum fence_power_word power);
 
 struct fence_end {

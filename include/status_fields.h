@@ -410,6 +410,10 @@ FIELD(fencing, TEXT, server)
 FIELD(fencing, TEXT, check, .words = "Normal|Caution|Error|Unknown|Unused",
       METRIC("fencing_check", "State of the devices that fence a node."))
 FIELD(fencing, TEXT, check_text)
+FIELD(fencing, TEXT, verification,
+      .words = "unverified|reads-off|wrong-machine|test-failed|script|seen-on|identified|"
+	       "power-cycled",
+      METRIC("fencing_verification", "How far the devices that fence a node are verified."))
 FIELD(fencing, TEXT, state, .words = "idle|delayed|running|failed|confirmed",
       METRIC("fencing_state", "State of the fencing of a node."))
 FIELD(fencing, TEXT, executor)

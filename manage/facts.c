@@ -131,10 +131,14 @@ static void collect_elsewhere(const struct question *q)
 static void collect_fencing(const struct question *q, uint8_t n)
 {
 	struct verdict_node *fact = &q->facts->nodes[n];
+	const struct fence_summary *summary = &q->board->nodes[n].fence;
 	struct core_fence_info info;
 
 	fence_look(q, n, &info);
 	fact->fence_check = (uint8_t)fence_check_now(q, n, &info);
+	fact->fence_pending = fence_is_pending(q, n, &info);
+	fact->fence_fault = *summary->fault ? summary->fault : NULL;
+	fact->fence_on_failure = *summary->on_failure ? summary->on_failure : NULL;
 	fact->fence_state = info.state;
 	fact->fence_executor = info.executor;
 	fact->with = info.with;

@@ -83,6 +83,21 @@ enum fence_check fence_check_now(const struct question *q, uint8_t target,
 		       : check;
 }
 
+bool fence_is_pending(const struct question *q, uint8_t target, const struct core_fence_info *info)
+{
+	return check_over_all(info, target, askers(q)) == FENCE_CHECK_UNKNOWN;
+}
+
+static const char *verification_word(const struct question *q, uint8_t target)
+{
+	return fence_verification_to_string(q->board->nodes[target].fence.verification);
+}
+
+static const char *unless_empty(const char *text)
+{
+	return *text ? text : NULL;
+}
+
 /* "pdu:3" */
 static char *device_name(const char *device, const char *plug, char name[2 * NAME_SIZE + 1])
 {
@@ -104,8 +119,10 @@ static const char *problem(const struct question *q, uint8_t target, char text[P
 	char name[2 * NAME_SIZE + 1];
 	const struct fence_device *all = q->board->devices;
 
+	if (q->board->nodes[target].fence.fault[0])
+		return q->board->nodes[target].fence.fault;
 	for (const struct fence_device *d = all; d < all + q->board->n_devices; d++) {
-		if (d->target != target || d->state != FENCE_DEVICE_ERROR)
+		if (d->target != target || target == q->self || d->state != FENCE_DEVICE_ERROR)
 			continue;
 		(void)snprintf(text, PROBLEM_SIZE, "%s: %s", device_name(d->device, d->plug, name),
 			       d->text);
@@ -129,6 +146,7 @@ json_t *status_fencing(const struct question *q)
 			status_json(fencing, .server = q->config->nodes[n].name,
 				    .check = check_word(fence_check_now(q, n, &info)),
 				    .check_text = problem(q, n, text),
+				    .verification = verification_word(q, n),
 				    .state = fence_state_to_string((enum fence_state)info.state),
 				    .executor = names_node(q->config, info.executor),
 				    .wait_us = info.wait_us, .rounds = info.rounds,
@@ -153,8 +171,9 @@ static const char *device_word(const struct question *q, const struct fence_devi
 /* The devices of a level are in the order of the configuration. */
 static json_t *level_json(const struct question *q, uint8_t n, uint8_t level)
 {
-	const struct fencing_config *fencing = &q->config->fencing;
-	const struct fence_use_config *uses = q->config->nodes[n].fence[level].devices;
+	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
+	uint8_t n_outlets =
+		config_fence_outlets(q->config, &q->config->nodes[n].fence[level], outlets);
 	char name[2 * NAME_SIZE + 1];
 	json_t *devices = json_array();
 	const struct fence_device *all = q->board->devices;
@@ -164,16 +183,17 @@ static json_t *level_json(const struct question *q, uint8_t n, uint8_t level)
 	for (const struct fence_device *d = all; d < all + q->board->n_devices; d++) {
 		const struct fence_device_config *device;
 
-		if (d->target != n || d->level != level)
+		if (d->target != n || d->level != level || n_used == n_outlets)
 			continue;
-		device = &fencing->devices[uses[n_used++].device];
+		device = outlets[n_used++].device;
 		if (device->timeout_us > timeout_us)
 			timeout_us = device->timeout_us;
 		(void)json_array_append_new(
 			devices,
-			json_pack("{s:s, s:s, s:s, s:o, s:I, s:o, s:I}", "name",
+			json_pack("{s:s, s:s, s:s, s:s, s:o, s:I, s:o, s:I}", "name",
 				  device_name(d->device, d->plug, name), "agent", device->agent,
-				  "status", device_word(q, d), "checked_wall_us",
+				  "status", device_word(q, d), "verification",
+				  fence_verification_to_string(d->verification), "checked_wall_us",
 				  d->checked_wall_us ? json_integer((json_int_t)d->checked_wall_us)
 						     : json_null(),
 				  "took_us", (json_int_t)d->took_us, "text", status_text(d->text),
@@ -220,7 +240,7 @@ static json_t *target_json(const struct question *q, uint8_t n)
 	here = info.state == FENCE_RUNNING && info.executor == q->self;
 	return json_pack(
 		"{s:s, s:o, s:s, s:o, s:I, s:I, s:b, s:b, s:b, s:b, s:b, s:b, s:s, s:o, s:o, s:o, "
-		"s:I, s:I, s:o, s:o}",
+		"s:I, s:I, s:o, s:o, s:s, s:o, s:o}",
 		"name", q->config->nodes[n].name, "levels", levels_json(q, n), "check",
 		check_word(fence_check_now(q, n, &info)), "checks",
 		checks_json(q, n, &info, askers(q)), "off", (json_int_t)info.off, "incarnation",
@@ -234,7 +254,9 @@ static json_t *target_json(const struct question *q, uint8_t n)
 		here ? json_integer(info.try_number + 1) : json_null(), "rounds",
 		(json_int_t)info.rounds, "wait_us", (json_int_t)info.wait_us, "failure_wall_us",
 		failed ? json_integer((json_int_t)node->fence_failed_wall_us) : json_null(),
-		"failure_text", status_text(failed ? node->fence_failure : NULL));
+		"failure_text", status_text(failed ? node->fence_failure : NULL), "verification",
+		verification_word(q, n), "fault", status_text(unless_empty(node->fence.fault)),
+		"on_failure", status_text(unless_empty(node->fence.on_failure)));
 }
 
 json_t *answer_fence_status(struct question *q)

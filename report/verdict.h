@@ -60,11 +60,14 @@ struct verdict_node {
 	uint64_t delay_us;
 	const char *network[NETWORK_PROBLEM_COUNT_]; /* by its own report; NULL: no such problem */
 	/* docs/fencing.md */
-	uint8_t fence_check;	/* enum fence_check, over all members */
-	uint8_t fence_state;	/* enum fence_state, of an order to fence it */
-	uint8_t fence_executor; /* node or NODE_NONE */
-	bool forgetful;		/* it has lost its state, and does not count yet (P7) */
-	bool with;		/* was in a view with this node since its agent started (X4) */
+	uint8_t fence_check;	      /* enum fence_check, over all members */
+	uint8_t fence_state;	      /* enum fence_state, of an order to fence it */
+	uint8_t fence_executor;	      /* node or NODE_NONE */
+	bool fence_pending;	      /* no member has verified its devices yet (X16) */
+	const char *fence_fault;      /* why a level is not trusted; NULL: none is faulty */
+	const char *fence_on_failure; /* why it could not be switched on again; NULL */
+	bool forgetful;		      /* it has lost its state, and does not count yet (P7) */
+	bool with; /* was in a view with this node since its agent started (X4) */
 };
 
 struct verdict_group {

@@ -167,8 +167,24 @@ static void check_devices(const struct verdict_facts *f, uint8_t node, struct ve
 {
 	const struct verdict_node *n = &f->nodes[node];
 	const struct verdict_group *group = at_stake(f, node);
+	enum verdict_level lost = n->member && group ? VERDICT_UNPROTECTED : VERDICT_DEGRADED;
+	bool fenceable =
+		n->fence_check == FENCE_CHECK_NORMAL || n->fence_check == FENCE_CHECK_DEGRADED;
 
-	if (n->fence_check == FENCE_CHECK_ERROR && n->member && group)
+	if (n->fence_on_failure && !n->member)
+		verdict_worse(v, VERDICT_DEGRADED, "node %s was fenced and is not on again: %.200s",
+			      n->name, n->fence_on_failure);
+	if (n->fence_fault && fenceable)
+		verdict_worse(v, VERDICT_DEGRADED, "fencing of node %s is degraded: %.200s",
+			      n->name, n->fence_fault);
+	else if (n->fence_fault)
+		verdict_worse(v, lost, "node %s cannot be fenced: %.200s", n->name, n->fence_fault);
+	else if (n->fence_pending && n->member && f->takeover_fence)
+		verdict_worse(v, lost,
+			      "node %s cannot be fenced until its fencing devices are verified. "
+			      "Check: holdfast fence status %s",
+			      n->name, n->name);
+	else if (n->fence_check == FENCE_CHECK_ERROR && n->member && group)
 		verdict_worse(
 			v, VERDICT_UNPROTECTED,
 			"no fencing device of node %s responds: if %s fails now, group %s stays "

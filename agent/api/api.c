@@ -104,6 +104,7 @@ static const struct ctl_method methods[] = {
 	{METHOD("FenceStatus"), CTL_ACCESS_VIEW, ask_short},
 	{METHOD("FenceHistory"), CTL_ACCESS_VIEW, ctl_fence_history},
 	{METHOD("FenceTest"), CTL_ACCESS_OPERATE, ctl_fence_order},
+	{METHOD("FencePowerTest"), CTL_ACCESS_OPERATE, ctl_fence_order},
 	{METHOD("FenceOff"), CTL_ACCESS_OPERATE, ctl_fence_order},
 	{METHOD("FenceOn"), CTL_ACCESS_OPERATE, ctl_fence_order},
 	{METHOD("FenceReset"), CTL_ACCESS_OPERATE, ctl_fence_order},

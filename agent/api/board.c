@@ -280,6 +280,7 @@ static void write_nodes(const struct api *api, ha_time now, struct board *b)
 							     config->quorum_disk.timeout_us;
 		b->nodes[n].network = api->network->nodes[n];
 		write_fence_failure(api, config->nodes[n].name, &b->nodes[n]);
+		fencing_summary(api->fencing, n, &b->nodes[n].fence);
 	}
 	for (b->n_devices = 0; (device = fencing_device(api->fencing, b->n_devices));)
 		b->devices[b->n_devices++] = *device;

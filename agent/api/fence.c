@@ -92,9 +92,16 @@ void ctl_fence_order(struct ctl_call *call, json_t *parameters, void *userdata)
 					      .userdata = w};
 	int target = ctl_get_object(api->host->config, call, parameters, "server"), r;
 	char why[FENCE_WHY] = "";
+	uint64_t level;
 
-	if (target < 0)
+	if (target < 0 || !ctl_get_number(call, parameters, "level", 1, &level))
 		return;
+	if (level < 1 || level > FENCE_LEVELS_MAX) {
+		ctl_reply_invalid(call, "level");
+		return;
+	}
+	by_hand.power_test = strstr(ctl_call_method(call), ".FencePowerTest");
+	by_hand.level = (uint8_t)(level - 1);
 	if (!w) {
 		ctl_refuse(call, "busy", "too many fencing commands are under way on this node");
 		return;

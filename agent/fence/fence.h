@@ -13,9 +13,21 @@
 #include "include/fence.h"
 
 struct fencing;
+struct files;
+struct hb_lan;
 
 _must_check_ int fencing_new(struct host *host, struct fencing **ret);
 struct fencing *fencing_free(struct fencing *fencing);
+
+/*
+ * Call once the core exists. Reads this machine's identity and the saved verification, which may
+ * block, and tells the core which levels are trusted. `lan` and `files` must outlive `fencing`.
+ */
+void fencing_start(struct fencing *fencing, struct hb_lan *lan, struct files *files);
+/* A node has come, gone or restarted. */
+void fencing_peers_changed(struct fencing *fencing);
+/* A blob of node `from`. False: it is not a fencing report. */
+bool fencing_receive(struct fencing *fencing, uint8_t from, const void *data, size_t n);
 
 /* CORE_ACTION_FENCE and CORE_ACTION_FENCE_CANCEL. */
 void fencing_action(struct fencing *fencing, const struct core_action *action);
@@ -36,7 +48,9 @@ void fencing_reload(struct fencing *fencing);
 struct fence_order_by_hand {
 	enum fence_verb verb;
 	uint8_t target;
-	uid_t uid; /* who */
+	bool power_test; /* with FENCE_VERB_TEST: really switch the target off and on (rule X19) */
+	uint8_t level;	 /* of a power test, from 0 */
+	uid_t uid;	 /* who */
 	/* `step` and `end` may be NULL. `end` is called once, unless the caller is forgotten. */
 	void (*step)(const struct fence_step *step, void *userdata);
 	void (*end)(const struct fence_end *end, void *userdata);
@@ -72,6 +86,9 @@ struct fence_record {
 /* In the order of the configuration; the newest record first. NULL: there are fewer. */
 const struct fence_device *fencing_device(const struct fencing *fencing, size_t i);
 const struct fence_record *fencing_record(const struct fencing *fencing, size_t i);
+
+/* How far the fencing of `target` is verified. */
+void fencing_summary(const struct fencing *fencing, uint8_t target, struct fence_summary *ret);
 
 /* ---- this server's own devices: final actions (W5) ---- */
 

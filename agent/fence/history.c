@@ -8,7 +8,7 @@
 static const char *const kind_names[] = {
 	[FENCE_JOB_CORE] = "cluster",	   [FENCE_JOB_HAND] = "operator",
 	[FENCE_JOB_SELF] = "final action", [FENCE_JOB_CHECK] = "check",
-	[FENCE_JOB_LOOK] = "cluster",
+	[FENCE_JOB_LOOK] = "cluster",	   [FENCE_JOB_POWER_TEST] = "operator",
 };
 
 /* How long each device took to be off: its order and its readings. */
@@ -41,7 +41,9 @@ void fence_history_add(struct fencing *fencing, const struct fence_job *job)
 		.wall_us = job->wall_us,
 		.by = kind_names[job->kind],
 		.verb = job->verb,
-		.uid = job->kind == FENCE_JOB_HAND ? job->order.uid : (uid_t)-1,
+		.uid = job->kind == FENCE_JOB_HAND || job->kind == FENCE_JOB_POWER_TEST
+			       ? job->order.uid
+			       : (uid_t)-1,
 		.steps = calloc(job->n_steps + 1, sizeof *r->steps),
 	};
 	(void)snprintf(r->target, sizeof r->target, "%s",

@@ -3,9 +3,10 @@
 #define HF_AGENT_FENCE_INTERNAL_H
 
 #include "agent/fence/fence.h"
+#include "agent/fence/ledger.h"
 
 #define FENCE_HISTORY_MAX   100
-#define FENCE_JOB_STEPS_MAX 24 /* kept of one run; the first ones and the newest */
+#define FENCE_JOB_STEPS_MAX 48 /* kept of one run; the first ones and the newest */
 
 enum fence_job_kind {
 	FENCE_JOB_CORE, /* CORE_ACTION_FENCE */
@@ -13,6 +14,16 @@ enum fence_job_kind {
 	FENCE_JOB_SELF, /* a final action */
 	FENCE_JOB_CHECK,
 	FENCE_JOB_LOOK, /* whether the target is off already, while an order waits */
+	FENCE_JOB_POWER_TEST,
+};
+
+enum command_word { COMMAND_BEGUN, COMMAND_DONE, COMMAND_CONFIRMED, COMMAND_FAILED };
+
+/* What one device reported in one run. */
+struct fence_observation {
+	uint8_t power; /* enum fence_power_word */
+	struct fence_identity identity;
+	char machine[128]; /* the same for people */
 };
 
 /* One run of the process, for one level. */
@@ -41,11 +52,19 @@ struct fence_job {
 	bool has_end, confirmed;
 	struct fence_end end;
 
+	/* verification */
+	uint64_t heard_incarnation; /* of the target when the run began; 0: it was not heard */
+	struct fence_observation seen[FENCE_LEVEL_DEVICES_MAX];
+	ha_time finished; /* the process has ended, and the job waits for a heartbeat; or ZERO */
+	uint8_t result;	  /* enum resource_result, once it has finished */
+	char fault[FENCE_TEXT];
+
 	/* by hand, and of a final action: over all levels */
 	struct fence_order_by_hand order;
 	ha_time began;
 	bool all_ok;
-	uint8_t power; /* STATUS: of the levels before */
+	uint8_t power;		  /* STATUS: of the levels before */
+	char failure[FENCE_TEXT]; /* TEST, STATUS: of the first level that failed */
 };
 
 /* A reading of a node's power, made before the node counted as unreachable. */
@@ -55,8 +74,60 @@ struct fence_early {
 	bool off;
 };
 
+/* What this node knows about one level of a target. */
+struct fence_level {
+	uint64_t fingerprint;
+	struct fence_evidence evidence;
+	uint8_t announced;	/* enum fence_verification, as in the last event */
+	uint8_t controls;	/* the node that a wrong device controls; NODE_NONE */
+	char fault[FENCE_TEXT]; /* why it is not trusted; "": not known since the start */
+};
+
+struct fence_target {
+	uint64_t name_hash;
+	uint8_t n_levels;
+	struct fence_level levels[FENCE_LEVELS_MAX];
+	bool check_again;  /* as soon as the running check ends */
+	uint64_t retry_us; /* until the next check, while it runs and cannot be fenced fully */
+
+	/* switching on again (rule X7b) */
+	uint8_t on_level, on_tries;
+	char on_failure[FENCE_TEXT];
+	ha_time first_off[FENCE_LEVELS_MAX]; /* start of the first unconfirmed "off"; or ZERO */
+	ha_time drained_at;		     /* no "off" is left in a device's queue by then */
+};
+
+struct fence_peer {
+	bool heard;
+	ha_time heard_at; /* when this incarnation was first heard */
+	uint64_t incarnation;
+	uint64_t acknowledged;	    /* digest of our report that it has */
+	struct fence_report report; /* its newest one; digest 0: none */
+};
+
+enum power_test_phase {
+	POWER_TEST_NONE,
+	POWER_TEST_SAVING,
+	POWER_TEST_OFF,
+	POWER_TEST_WATCHING,
+	POWER_TEST_ON,
+	POWER_TEST_RETURNING,
+};
+
+struct fence_power_test {
+	enum power_test_phase phase;
+	struct fence_order_by_hand order;
+	uint64_t fingerprint;		  /* of the level */
+	ha_time began, since, due;	  /* the test, its phase, the next look */
+	uint64_t incarnations[NODES_MAX]; /* before the power was cut */
+	uint32_t held_operation;	  /* an order of the core for the target; 0: none */
+	char problem[FENCE_TEXT];	  /* "": none so far */
+};
+
 struct fencing {
 	struct host *host;
+	struct hb_lan *lan; /* this and `files` are NULL before fencing_start() */
+	struct files *files;
 	struct fence_job *jobs;
 
 	size_t n_devices;
@@ -68,6 +139,14 @@ struct fencing {
 	uint32_t jitter;
 	bool cut_off; /* this node could not get its storage back, which was said (X14) */
 
+	struct fence_target targets[NODES_MAX];
+	struct fence_identity identities[NODES_MAX];
+	struct fence_peer peers[NODES_MAX];
+	struct fence_power_test power_test;
+	ha_time peers_at, settle_at, share_at, save_at; /* HA_TIME_NEVER: nothing is due */
+	uint64_t resend_us;
+	uint64_t saved_hash, saving_hash; /* of the ledger on disk, and being written; 0: none */
+
 	size_t n_records, head; /* `head`: where the next one goes */
 	struct fence_record records[FENCE_HISTORY_MAX];
 };
@@ -77,12 +156,18 @@ struct fencing {
 _must_check_ int fence_job_start(struct fencing *fencing, const struct fence_job *job);
 void fence_job_free(struct fencing *fencing, struct fence_job *job);
 struct fence_job *fence_job_find(const struct fencing *fencing, uint8_t target);
+void fence_job_add_step(struct fence_job *job, const struct fence_step *step);
+/* Ends the jobs whose process has finished and that no longer wait for a heartbeat. */
+void fence_job_settle(struct fencing *fencing, ha_time now);
 /* An order, of whatever kind, is being carried out. */
 bool fence_job_find_order(const struct fencing *fencing);
 
 /* orders.c: the process of a job has ended; its `end` is filled in whatever happened. */
 void fence_job_ended(struct fencing *fencing, struct fence_job *job, uint8_t result);
 void fence_job_stepped(struct fence_job *job, const struct fence_step *step);
+void fence_answer_core(struct host *host, uint32_t operation, uint8_t result, const char *text);
+/* Switching on has failed: keeps the reason for the status, and plans another attempt. */
+void fence_on_failed(struct fencing *fencing, uint8_t target, uint8_t level, const char *text);
 void fence_switch_on(struct fencing *fencing, uint8_t target);
 void fence_look_again(struct fencing *fencing, uint8_t target);
 
@@ -91,6 +176,51 @@ _must_check_ int fence_check_rebuild(struct fencing *fencing);
 void fence_check_ended(struct fencing *fencing, struct fence_job *job);
 /* An order begins: nothing is checked meanwhile. */
 void fence_check_stop(struct fencing *fencing);
+
+/* Takes the state of the devices of the job's level from its steps. */
+void fence_check_judge(struct fencing *fencing, const struct fence_job *job);
+/* Tells the core the result of the checks of `target`, and its unverified levels. */
+void fence_check_publish(struct fencing *fencing, uint8_t target);
+void fence_check_soon(struct fencing *fencing, uint8_t target);
+/* Device `i` of a level, which must exist. */
+struct fence_device *fence_device_at(const struct fencing *fencing, uint8_t target, uint8_t level,
+				     uint8_t i);
+
+/* verify.c */
+enum fence_verification fence_level_grade(const struct fencing *fencing, uint8_t target,
+					  uint8_t level);
+uint8_t fence_unverified_levels(const struct fencing *fencing, uint8_t target); /* bit by level */
+bool fence_peer_is_heard(const struct fencing *fencing, uint8_t node, struct core_peer_info *ret);
+/* The node runs a group or is about to; *ret_group is the first one. */
+bool fence_runs_group(const struct fencing *fencing, uint8_t node, uint16_t *ret_group);
+/* Maps what is known to the configuration in force. */
+void fence_verify_rebuild(struct fencing *fencing);
+void fence_verify_load(struct fencing *fencing);
+void fence_verify_save(struct fencing *fencing);
+bool fence_verify_is_saved(const struct fencing *fencing);
+/* The evidence of a level may have changed; `text` is the detail for the event. */
+void fence_verify_changed(struct fencing *fencing, uint8_t target, uint8_t level, const char *text);
+void fence_verify_step(struct fence_job *job, const struct fence_step *step);
+/* The readings of a finished job cannot be judged yet. */
+bool fence_verify_waits(const struct fencing *fencing, const struct fence_job *job, ha_time now);
+/* Judges them. A test fails if its level is not trusted afterwards. */
+void fence_verify_ended(struct fencing *fencing, struct fence_job *job);
+
+/* share.c */
+void fence_share_changed(struct fencing *fencing);
+void fence_share_send(struct fencing *fencing, ha_time now);
+void fence_share_take_tests(struct fencing *fencing, uint8_t from);
+
+/* power_test.c; errors as of fencing_order() */
+_must_check_ int fence_power_test_begin(struct fencing *fencing,
+					const struct fence_order_by_hand *order,
+					char why[FENCE_WHY]);
+void fence_power_test_dispatch(struct fencing *fencing, ha_time now);
+void fence_power_test_job_ended(struct fencing *fencing, const struct fence_job *job);
+/* The test is switching `target` off, or watching the effect. */
+bool fence_power_test_switches(const struct fencing *fencing, uint8_t target);
+/* True: the test answers this order of the core later, so it must not be carried out. */
+bool fence_power_test_holds(struct fencing *fencing, const struct core_action *action);
 
 /* history.c */
 void fence_history_add(struct fencing *fencing, const struct fence_job *job);

@@ -15,16 +15,18 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-#define SPARE_US     (2 * USEC_PER_SEC) /* for the process to say that its time is over */
-#define READS_A_TURN 20			/* more than a pipe holds */
+#define SPARE_US     (2 * USEC_PER_SEC)	  /* for the process to say that its time is over */
+#define SETTLE_US    (20 * USEC_PER_MSEC) /* between looks for a heartbeat after a reading */
+#define READS_A_TURN 20			  /* more than a pipe holds */
 
 /* ---- lines ---- */
 
-static void keep_step(struct fence_job *job, const struct fence_step *step)
+void fence_job_add_step(struct fence_job *job, const struct fence_step *step)
 {
 	if (job->n_steps == FENCE_JOB_STEPS_MAX) /* many readings: the newest in the place of one */
 		job->n_steps--;
 	job->steps[job->n_steps++] = *step;
+	fence_job_stepped(job, step);
 }
 
 static void take_line(struct fence_job *job)
@@ -42,8 +44,8 @@ static void take_line(struct fence_job *job)
 		job->end.level = job->level;
 	} else {
 		line.step.level = job->level;
-		keep_step(job, &line.step);
-		fence_job_stepped(job, &line.step);
+		fence_verify_step(job, &line.step);
+		fence_job_add_step(job, &line.step);
 	}
 	job->n_line = 0;
 	job->overlong = false;
@@ -174,12 +176,15 @@ void fence_job_free(struct fencing *fencing, struct fence_job *job)
 int fence_job_start(struct fencing *fencing, const struct fence_job *from)
 {
 	struct fence_job *job = malloc(sizeof *job);
+	struct core_peer_info info;
 	int r;
 
 	if (!job)
 		return -ENOMEM;
 	*job = *from;
 	job->fd = -1;
+	job->heard_incarnation =
+		fence_peer_is_heard(fencing, job->target, &info) ? info.incarnation : 0;
 	job->started = clock_boot();
 	job->wall_us = clock_wall_us();
 	job->end = (struct fence_end){.level = job->level};
@@ -228,16 +233,39 @@ static void complete(struct fence_job *job, const struct proc_end *how)
 			       how->text[0] ? how->text : "no result");
 }
 
+/* False: the job still waits. Otherwise it is freed. */
+static bool settle(struct fencing *fencing, struct fence_job *job, ha_time now)
+{
+	if (fence_verify_waits(fencing, job, now)) {
+		fencing->settle_at = ha_time_add(now, SETTLE_US);
+		return false;
+	}
+	fence_verify_ended(fencing, job);
+	fence_job_ended(fencing, job, job->result);
+	fence_job_free(fencing, job);
+	return true;
+}
+
+void fence_job_settle(struct fencing *fencing, ha_time now)
+{
+	struct fence_job *job = fencing->jobs;
+
+	fencing->settle_at = HA_TIME_NEVER;
+	while (job) /* the end of a job may change the list */
+		job = job->finished.us && settle(fencing, job, now) ? fencing->jobs : job->next;
+}
+
 static void job_done(uint32_t number, const struct proc_end *end, void *userdata)
 {
 	struct fencing *fencing = userdata;
 	struct fence_job *job = fencing->jobs;
 
-	while (job->number != number)
+	while (job->number != number || job->finished.us)
 		job = job->next;
 	(void)read_some(job); /* all that it wrote is there; more than this is no answer */
 	complete(job, end);
-	fence_job_ended(fencing, job, resource_result_of(end));
-	fence_job_free(fencing, job);
+	job->finished = clock_boot();
+	job->result = resource_result_of(end);
+	(void)settle(fencing, job, job->finished);
 	fencing->host->turn(fencing->host);
 }

@@ -17,8 +17,9 @@
 #define ON_US	       (3 * USEC_PER_SEC)  /* after it was read off */
 #define EARLY_APART_US (10 * USEC_PER_SEC) /* readings of one that is late again and again */
 #define AGAIN_US       USEC_PER_SEC	   /* readings while an order waits */
-
-enum command_word { COMMAND_BEGUN, COMMAND_DONE, COMMAND_CONFIRMED, COMMAND_FAILED };
+#define ON_AGAIN_US    (5 * USEC_PER_SEC)  /* after a failure to switch on; doubles */
+#define ON_TRIES       6
+#define DRAIN_TIMEOUTS 3 /* a device is assumed to queue a command for at most so many */
 
 int fencing_new(struct host *host, struct fencing **ret)
 {
@@ -28,6 +29,8 @@ int fencing_new(struct host *host, struct fencing **ret)
 	if (!fencing)
 		return -ENOMEM;
 	fencing->host = host;
+	fencing->peers_at = fencing->settle_at = fencing->power_test.due = HA_TIME_NEVER;
+	fencing->share_at = fencing->save_at = HA_TIME_NEVER;
 	fencing->jitter = (uint32_t)getpid() * 2654435761U + host->self;
 	r = fence_check_rebuild(fencing);
 	if (r < 0) {
@@ -50,6 +53,37 @@ struct fencing *fencing_free(struct fencing *fencing)
 	return NULL;
 }
 
+/* The core trusts no level after its start and after a change of the configuration. */
+static void resume_verification(struct fencing *fencing)
+{
+	for (uint8_t n = 0; n < fencing->host->config->n_nodes; n++)
+		fence_check_publish(fencing, n);
+	for (uint8_t n = 0; n < fencing->host->config->n_nodes; n++) {
+		fence_share_take_tests(fencing, n);
+		if (fence_unverified_levels(fencing, n))
+			fence_check_soon(fencing, n);
+	}
+	fencing_peers_changed(fencing);
+	fence_share_changed(fencing);
+	fencing->save_at = clock_boot();
+}
+
+void fencing_start(struct fencing *fencing, struct hb_lan *lan, struct files *files)
+{
+	fencing->lan = lan;
+	fencing->files = files;
+	fence_verify_load(fencing);
+	for (uint8_t n = 0; n < NODES_MAX; n++)
+		for (uint8_t l = 0; l < fencing->targets[n].n_levels; l++) {
+			const struct fence_evidence *known =
+				&fencing->targets[n].levels[l].evidence;
+
+			for (uint8_t i = 0; i < known->n_devices; i++)
+				fence_device_at(fencing, n, l, i)->verification = known->device[i];
+		}
+	resume_verification(fencing);
+}
+
 void fencing_reload(struct fencing *fencing)
 {
 	int r;
@@ -63,6 +97,7 @@ void fencing_reload(struct fencing *fencing)
 	r = fence_check_rebuild(fencing);
 	if (r < 0)
 		log_warning("cannot check the fencing devices: %s", strerror(-r));
+	resume_verification(fencing);
 }
 
 static uint64_t incarnation_of(const struct host *host, uint8_t target)
@@ -75,9 +110,69 @@ static uint64_t incarnation_of(const struct host *host, uint8_t target)
 	return info.incarnation;
 }
 
+/* ---- switching on again (rule X7b) ---- */
+
+static void plan_on(struct fencing *fencing, uint8_t target, uint8_t level, uint64_t us)
+{
+	fencing->targets[target].on_level = level;
+	fencing->on_at[target] =
+		ha_time_max(ha_time_add(clock_boot(), us), fencing->targets[target].drained_at);
+}
+
+void fence_on_failed(struct fencing *fencing, uint8_t node, uint8_t level, const char *text)
+{
+	struct fence_target *target = &fencing->targets[node];
+	struct core_peer_info info;
+
+	if (fence_peer_is_heard(fencing, node, &info))
+		return;
+	(void)snprintf(target->on_failure, sizeof target->on_failure, "%s",
+		       *text ? text : "no answer");
+	if (target->on_tries + 1 < ON_TRIES)
+		plan_on(fencing, node, level, ON_AGAIN_US << target->on_tries++);
+}
+
+static void on_ended(struct fencing *fencing, const struct fence_job *job)
+{
+	if (job->end.ok)
+		fencing->targets[job->target].on_failure[0] = '\0';
+	else if (!job->stale)
+		fence_on_failed(fencing, job->target, job->level, job->end.text);
+}
+
+/*
+ * If "off" had to be repeated, the device may have been slow rather than deaf. The last command
+ * may then take as long as the first one did, and must not find the node booting.
+ */
+static void note_off(struct fencing *fencing, uint8_t node, uint8_t level, ha_time last_command)
+{
+	uint64_t most_us =
+		DRAIN_TIMEOUTS * config_fence_level_us(fencing->host->config, node, level);
+	struct fence_target *target = &fencing->targets[node];
+	uint64_t us = ha_time_since(clock_boot(), target->first_off[level]);
+
+	target->on_tries = 0;
+	target->drained_at = HA_TIME_ZERO;
+	if (target->first_off[level].us)
+		target->drained_at =
+			ha_time_add(last_command, (us < most_us ? us : most_us) + ON_US);
+	memset(target->first_off, 0, sizeof target->first_off);
+}
+
+static void off_ended(struct fencing *fencing, const struct fence_job *job)
+{
+	ha_time *first = &fencing->targets[job->target].first_off[job->level];
+
+	fencing->on_at[job->target] = HA_TIME_ZERO;
+	if (job->end.ok)
+		note_off(fencing, job->target, job->level, job->started);
+	else if (!first->us)
+		*first = job->started;
+}
+
 /* ---- orders of the core ---- */
 
-static void answer_core(struct host *host, uint32_t operation, uint8_t result, const char *text)
+void fence_answer_core(struct host *host, uint32_t operation, uint8_t result, const char *text)
 {
 	host->post(host,
 		   &(struct core_event){
@@ -91,12 +186,18 @@ static void core_ended(struct fencing *fencing, const struct fence_job *job, uin
 		result = RESOURCE_RESULT_OK;
 	else if (result != RESOURCE_RESULT_TIMEOUT)
 		result = RESOURCE_RESULT_FAILED;
-	answer_core(fencing->host, job->core_operation, result, job->end.text);
+	fence_answer_core(fencing->host, job->core_operation, result, job->end.text);
+	if (job->verb == FENCE_VERB_OFF)
+		off_ended(fencing, job);
+	else
+		on_ended(fencing, job);
 	fence_history_add(fencing, job);
 }
 
 static void core_order(struct fencing *fencing, const struct core_action *action)
 {
+	static const char postponed[] =
+		"postponed, because the device may still have a repeated \"off\" in its queue";
 	const struct fence_job job = {
 		.kind = FENCE_JOB_CORE,
 		.core_operation = action->fence.operation,
@@ -107,6 +208,15 @@ static void core_order(struct fencing *fencing, const struct core_action *action
 	char text[FENCE_TEXT];
 	int r;
 
+	if (job.verb == FENCE_VERB_ON &&
+	    ha_time_before(clock_boot(), fencing->targets[job.target].drained_at)) {
+		plan_on(fencing, job.target, job.level, 0);
+		(void)snprintf(fencing->targets[job.target].on_failure, FENCE_TEXT, "%s",
+			       postponed);
+		fence_answer_core(fencing->host, job.core_operation, RESOURCE_RESULT_FAILED,
+				  postponed);
+		return;
+	}
 	fence_check_stop(fencing);
 	fencing->on_at[job.target] = HA_TIME_ZERO;
 	for (struct fence_job *other = fencing->jobs; other; other = other->next)
@@ -119,11 +229,13 @@ static void core_order(struct fencing *fencing, const struct core_action *action
 	if (r >= 0)
 		return;
 	(void)snprintf(text, sizeof text, "cannot start a process: %s", strerror(-r));
-	answer_core(fencing->host, action->fence.operation, RESOURCE_RESULT_FAILED, text);
+	fence_answer_core(fencing->host, action->fence.operation, RESOURCE_RESULT_FAILED, text);
 }
 
 void fencing_action(struct fencing *fencing, const struct core_action *action)
 {
+	if (fence_power_test_holds(fencing, action))
+		return;
 	if (action->type == CORE_ACTION_FENCE) {
 		if (action->fence.order == FENCE_ORDER_LOOK)
 			fencing_waits(fencing, action->fence.target);
@@ -170,6 +282,19 @@ static uint8_t join_power(uint8_t a, uint8_t b)
 	return a == FENCE_READ_OFF || b == FENCE_READ_OFF ? FENCE_READ_OFF : FENCE_READ_UNKNOWN;
 }
 
+/* The first level from `level` on that an order may use: none that is known to be wrong (X16). */
+static uint8_t usable_level(const struct fencing *fencing, const struct fence_job *job,
+			    uint8_t level)
+{
+	bool cuts = job->kind == FENCE_JOB_HAND && job->verb != FENCE_VERB_ON &&
+		    !looks_at_all(job->verb);
+
+	while (cuts && level < fencing->host->config->nodes[job->target].n_fence_levels &&
+	       fence_is_faulty(fence_level_grade(fencing, job->target, level)))
+		level++;
+	return level;
+}
+
 /* Goes on with the next level, if the order needs one. False: the order ends with this level. */
 static bool next_level(struct fencing *fencing, struct fence_job *job)
 {
@@ -177,7 +302,7 @@ static bool next_level(struct fencing *fencing, struct fence_job *job)
 		.kind = job->kind,
 		.verb = job->verb,
 		.target = job->target,
-		.level = (uint8_t)(job->level + 1),
+		.level = usable_level(fencing, job, (uint8_t)(job->level + 1)),
 		.order = job->order,
 		.began = job->began,
 		.incarnation = job->incarnation,
@@ -188,6 +313,7 @@ static bool next_level(struct fencing *fencing, struct fence_job *job)
 	if (job->stale || (job->end.ok && !looks_at_all(job->verb)) ||
 	    next.level >= fencing->host->config->nodes[job->target].n_fence_levels)
 		return false;
+	memcpy(next.failure, job->failure, sizeof next.failure);
 	return fence_job_start(fencing, &next) >= 0;
 }
 
@@ -198,6 +324,8 @@ static void finish(struct fencing *fencing, struct fence_job *job)
 	if (looks_at_all(job->verb)) {
 		end->ok = job->all_ok;
 		end->power = job->power;
+		if (job->failure[0])
+			memcpy(end->text, job->failure, sizeof end->text);
 	}
 	end->took_us = ha_time_since(clock_boot(), job->began);
 	if (job->kind == FENCE_JOB_HAND)
@@ -210,25 +338,51 @@ static void finish(struct fencing *fencing, struct fence_job *job)
 		job->order.end(end, job->order.userdata);
 }
 
-/* Tells the core that the target was off at some time after `since`. By a person's order it is to
- * stay off (rule X12). */
-static void prove(struct host *host, uint8_t target, uint64_t incarnation, ha_time since,
-		  bool by_person)
+/* Tells the core that the target was off at some time after `since`, by its first level. */
+static void prove(struct host *host, uint8_t target, uint64_t incarnation, ha_time since)
 {
 	const struct core_event event = {.type = CORE_EVENT_FENCED,
-					 .fenced = {target, incarnation, since, by_person}};
+					 .fenced = {target, incarnation, since}};
 
 	host->post(host, &event);
 }
 
+/* The node is to stay off (rule X12). An unverified level has switched, but proves nothing. */
+static void switched_off_by_hand(struct fencing *fencing, struct fence_job *job)
+{
+	const struct core_event event = {
+		.type = CORE_EVENT_FENCED,
+		.fenced = {job->target, job->incarnation, job->began, true, job->level}};
+
+	fencing->on_at[job->target] = HA_TIME_ZERO;
+	if (!job->stale && fence_is_trusted(fence_level_grade(fencing, job->target, job->level))) {
+		fencing->host->post(fencing->host, &event);
+		return;
+	}
+	job->end.ok = false;
+	job->end.power = FENCE_READ_UNKNOWN;
+	(void)snprintf(job->end.text, sizeof job->end.text,
+		       "the devices read off, but they are not verified. Check the machine, then "
+		       "run: holdfast fence confirm %s",
+		       names_node(fencing->host->config, job->target));
+}
+
 static void hand_ended(struct fencing *fencing, struct fence_job *job)
 {
+	if (job->kind == FENCE_JOB_HAND && job->verb == FENCE_VERB_OFF && job->end.ok)
+		switched_off_by_hand(fencing, job);
+	if (job->verb == FENCE_VERB_ON && job->end.ok)
+		on_ended(fencing, job);
+	if (job->verb == FENCE_VERB_TEST && !job->stale) { /* the status must not contradict it */
+		fence_check_judge(fencing, job);
+		fence_check_soon(fencing, job->target);
+	}
+	if (job->all_ok && !job->end.ok)
+		memcpy(job->failure, job->end.text, sizeof job->failure);
 	job->all_ok = job->all_ok && job->end.ok;
 	job->power = join_power(job->power, job->end.power);
 	if (!looks_at_all(job->verb))
 		fence_history_add(fencing, job);
-	if (job->kind == FENCE_JOB_HAND && job->verb == FENCE_VERB_OFF && job->end.ok)
-		prove(fencing->host, job->target, job->incarnation, job->began, true);
 	if (!next_level(fencing, job))
 		finish(fencing, job);
 }
@@ -260,34 +414,49 @@ int fencing_order(struct fencing *fencing, const struct fence_order_by_hand *ord
 
 	if (!name || order->verb >= FENCE_VERB_DIAG)
 		return refuse(why, EINVAL, "there is no such node or command");
-	if (order->target == fencing->host->self && order->verb != FENCE_VERB_TEST &&
-	    order->verb != FENCE_VERB_STATUS)
+	if (order->target == fencing->host->self &&
+	    (!looks_at_all(order->verb) || order->power_test))
 		return refuse(why, EINVAL,
 			      "%s is this node. Run the command on another node, or use 'holdfast "
 			      "server shutdown' or 'reboot'",
 			      name);
 	if (fencing->host->config->nodes[order->target].n_fence_levels == 0)
 		return refuse(why, ENODEV, "no fencing device is configured for %s", name);
-	if (fence_job_find(fencing, order->target))
+	if (fence_job_find(fencing, order->target) ||
+	    fence_power_test_switches(fencing, order->target))
 		return refuse(why, EBUSY, "%s is already being fenced or checked", name);
+	if (order->power_test)
+		return fence_power_test_begin(fencing, order, why);
+	job.level = usable_level(fencing, &job, 0);
+	if (job.level == fencing->host->config->nodes[order->target].n_fence_levels)
+		return refuse(
+			why, ENODEV,
+			"no fencing device of %s is trusted, and they could switch off another "
+			"machine. Check: holdfast fence status %s",
+			name, name);
 	r = begin(fencing, &job, why);
 	if (r >= 0)
 		say_command(fencing->host, &job, COMMAND_BEGUN, NULL);
 	return r;
 }
 
+static bool forget(struct fence_order_by_hand *order, const void *userdata)
+{
+	if (order->userdata != userdata)
+		return false;
+	order->step = NULL;
+	order->end = NULL;
+	order->userdata = NULL;
+	return true;
+}
+
 bool fencing_forget(struct fencing *fencing, const void *userdata)
 {
-	bool found = false;
+	bool found = forget(&fencing->power_test.order, userdata);
 
-	for (struct fence_job *job = fencing->jobs; job; job = job->next) {
-		if (job->kind != FENCE_JOB_HAND || job->order.userdata != userdata)
-			continue;
-		job->order.step = NULL;
-		job->order.end = NULL;
-		job->order.userdata = NULL;
-		found = true;
-	}
+	for (struct fence_job *job = fencing->jobs; job; job = job->next)
+		if (job->kind != FENCE_JOB_SELF && forget(&job->order, userdata))
+			found = true;
 	return found;
 }
 
@@ -310,12 +479,14 @@ int fencing_self(struct fencing *fencing, enum fence_verb verb,
 
 static void look(struct fencing *fencing, uint8_t target, enum fence_verb verb, bool early)
 {
-	const struct fence_job job = {.kind = FENCE_JOB_LOOK,
-				      .verb = verb,
-				      .target = target,
-				      .early = early,
-				      .began = clock_boot(),
-				      .incarnation = incarnation_of(fencing->host, target)};
+	const struct fence_job job = {
+		.kind = FENCE_JOB_LOOK,
+		.verb = verb,
+		.target = target,
+		.level = verb == FENCE_VERB_ON ? fencing->targets[target].on_level : 0,
+		.early = early,
+		.began = clock_boot(),
+		.incarnation = incarnation_of(fencing->host, target)};
 	int r;
 
 	fence_check_stop(fencing);
@@ -328,16 +499,22 @@ static bool can_look(const struct fencing *fencing, uint8_t target)
 {
 	const struct config *config = fencing->host->config;
 
-	return config->nodes[target].n_fence_levels && !(config_storage_levels(config, target) & 1);
+	return config->nodes[target].n_fence_levels &&
+	       !(config_storage_levels(config, target) & 1) &&
+	       fence_is_trusted(fence_level_grade(fencing, target, 0)) &&
+	       !fence_power_test_switches(fencing, target);
 }
 
 /* The target was read off, and is switched on again as after an order (X7b), but not at once: what
  * is taken over needs this node's processors now. */
 static void conclude(struct fencing *fencing, uint8_t target, uint64_t incarnation, ha_time since)
 {
-	prove(fencing->host, target, incarnation, since, false);
-	if (!fencing->host->config->fencing.off)
-		fencing->on_at[target] = ha_time_add(clock_boot(), ON_US);
+	prove(fencing->host, target, incarnation, since);
+	if (fencing->host->config->fencing.off)
+		return;
+	if (!fencing->targets[target].on_failure[0])
+		fencing->targets[target].on_tries = 0;
+	plan_on(fencing, target, 0, ON_US);
 }
 
 void fencing_late(struct fencing *fencing, uint8_t target)
@@ -394,12 +571,29 @@ static void say_on(struct fencing *fencing, uint8_t target, uint8_t level, int w
 	fencing->host->record(fencing->host, &event);
 }
 
+/* Not in maintenance mode nor after an administrator's word, and not against a newer order. */
+static bool may_switch_on(const struct fencing *fencing, uint8_t target, uint8_t level)
+{
+	const struct host *host = fencing->host;
+	struct core_cluster_info cluster;
+	struct core_fence_info info;
+
+	core_cluster_info(host->core, clock_boot(), &cluster);
+	core_fence_info(host->core, target, clock_boot(), &info);
+	return level < host->config->nodes[target].n_fence_levels &&
+	       !(config_storage_levels(host->config, target) & 1U << level) &&
+	       cluster.intent.mode != CLUSTER_SUSPENDED && !info.confirmed_by_person &&
+	       info.state != FENCE_RUNNING;
+}
+
 void fence_switch_on(struct fencing *fencing, uint8_t target)
 {
+	uint8_t level = fencing->targets[target].on_level;
+
 	fencing->on_at[target] = HA_TIME_ZERO;
-	if (!can_look(fencing, target))
-		return; /* by another configuration */
-	say_on(fencing, target, 0, SWITCHING_ON, "");
+	if (!may_switch_on(fencing, target, level))
+		return;
+	say_on(fencing, target, level, SWITCHING_ON, "");
 	look(fencing, target, FENCE_VERB_ON, false);
 }
 
@@ -424,6 +618,8 @@ static void look_ended(struct fencing *fencing, const struct fence_job *job)
 
 	if (job->stale)
 		return;
+	if (job->verb == FENCE_VERB_ON)
+		on_ended(fencing, job);
 	if (job->verb != FENCE_VERB_STATUS)
 		say_on(fencing, job->target, job->level,
 		       job->end.ok ? SWITCHED_ON : NOT_SWITCHED_ON, job->end.text);
@@ -440,7 +636,7 @@ static void look_ended(struct fencing *fencing, const struct fence_job *job)
 
 void fence_job_stepped(struct fence_job *job, const struct fence_step *step)
 {
-	if (job->kind == FENCE_JOB_HAND && job->order.step)
+	if (job->order.step)
 		job->order.step(step, job->order.userdata);
 }
 
@@ -455,6 +651,9 @@ void fence_job_ended(struct fencing *fencing, struct fence_job *job, uint8_t res
 		break;
 	case FENCE_JOB_LOOK:
 		look_ended(fencing, job);
+		break;
+	case FENCE_JOB_POWER_TEST:
+		fence_power_test_job_ended(fencing, job);
 		break;
 	case FENCE_JOB_HAND:
 	case FENCE_JOB_SELF:

@@ -25,6 +25,7 @@
  *   hash CONFIG                 answers the hash of CONFIG, with what agents write as in the text
  *   warnings CONFIG log|quiet   answers those of the text on this machine, a line each
  *   fetch SOCKET NODE HASH      asks NODE for a text; answers it, if it passes that check
+ *   fence DIRECTORY             text -> DIRECTORY/fence-verification (agent/fence/ledger.h)
  *   missing                     agent/machine/missing.h
  */
 

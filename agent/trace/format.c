@@ -95,6 +95,7 @@ static void code_node(struct codec *c, struct core_node_config *n)
 	codec_u64(c, &n->fence_delay_us);
 	codec_u8(c, &n->n_fence_levels);
 	codec_u8(c, &n->storage_levels);
+	codec_u8(c, &n->unverified_levels);
 	for (size_t i = 0; i < count(c, n->n_fence_levels, FENCE_LEVELS_MAX); i++)
 		codec_u64(c, &n->fence_timeout_us[i]);
 }
@@ -393,7 +394,7 @@ static const struct {
 	HAS(REQUEST, request.object), HAS(REQUEST, request.ratio), HAS(REQUEST, request.value),
 	HAS(REQUEST, request.token), HAS(REQUEST, request.text),
 	HAS(FENCED, fenced.node), HAS(FENCED, fenced.incarnation), HAS(FENCED, fenced.since),
-	HAS(FENCED, fenced.by_person),
+	HAS(FENCED, fenced.by_person), HAS(FENCED, fenced.level),
 	HAS(MONITOR, monitor.monitor), HAS(MONITOR, monitor.status), HAS(MONITOR, monitor.text),
 	HAS(SCRIPT_DONE, script_done.operation), HAS(SCRIPT_DONE, script_done.ok),
 	HAS(SCRIPT_DONE, script_done.text),
@@ -414,7 +415,7 @@ static const struct {
 	HAS(FENCE_DONE, fence_done.operation), HAS(FENCE_DONE, fence_done.result),
 	HAS(FENCE_DONE, fence_done.text),
 	HAS(FENCE_CHECK, fence_check.target), HAS(FENCE_CHECK, fence_check.check),
-	HAS(FENCE_CHECK, fence_check.text),
+	HAS(FENCE_CHECK, fence_check.unverified), HAS(FENCE_CHECK, fence_check.text),
 	HAS(OBSTACLE, obstacle.group), HAS(OBSTACLE, obstacle.obstacle),
 	HAS(OBSTACLE, obstacle.unreached_us), HAS(OBSTACLE, obstacle.text),
 	HAS(FOUND, found.resource), HAS(FOUND, found.found), HAS(FOUND, found.text),

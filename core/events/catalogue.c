@@ -287,7 +287,7 @@ static const struct event_info rows[] = {
 	{EVENT_FENCE_CHECK, EVENT_WARNING, "fence-check",
 	 {"result: 0 none, 1 unknown, 2 normal, 3 degraded, 4 error", "result before"},
 	 "the devices that can power node {node} off (fencing) {0?are not configured|are not "
-	 "checked yet|all respond|respond only in part, but can still do it|do not respond, so its "
+	 "verified yet|all respond|respond only in part, but can still do it|do not work, so its "
 	 "groups stay down if it fails}. Checked from {origin}{text}"},
 	{EVENT_VOTES_WAIVED, EVENT_NOTICE, "votes-waived", {"reason, as in proof", "incarnation"},
 	 "the remaining half of the cluster is now allowed to run the groups without node "
@@ -299,7 +299,7 @@ static const struct event_info rows[] = {
 	 "other node}{0?|. That half cannot start them a second time|. That node cannot start "
 	 "them a second time}{text}"},
 	{EVENT_FENCE_COMMAND, EVENT_WARNING, "fence-command", {"command", "result", "time it took"},
-	 "command 'fence {0?off|on|reset|cycle|test}' for node {node}: "
+	 "command 'fence {0?off|on|reset|cycle|test|test --power-cycle}' for node {node}: "
 	 "{1?started|done|confirmed|failed}{text}"},
 	{EVENT_QUORUM_LOSS, EVENT_ERROR, "quorum-loss", {"action"},
 	 "{origin} lost quorum (contact with enough nodes) and stops its groups. What follows then "
@@ -319,6 +319,14 @@ static const struct event_info rows[] = {
 	 "group {group} is down: it can only run on node {node}, which has been unreachable for "
 	 "{0time}{text}. If the node is off and has a fencing device, Holdfast switches it on. "
 	 "Otherwise check its power and network"},
+	{EVENT_FENCE_VERIFICATION, EVENT_NOTICE, "fence-verification",
+	 {"0 not verified, 1 reads off, 2 wrong machine, 3 test failed, 4 script, 5 seen on, "
+	  "6 identified, 7 power-cycled",
+	  "level, from 1"},
+	 "fencing level {1} of node {node} is {0?not verified|not trusted|not trusted|not trusted|"
+	 "trusted|verified|verified|verified}{0?|: it reads off|: it controls another machine|: it "
+	 "failed the power-cycle test| as a script| by reading on| by its identity| by a "
+	 "power-cycle test}{text}"},
 	/* ---- groups and resources ---- */
 	{EVENT_GROUP_PLACED, EVENT_NOTICE, "group-placed",
 	 {"reason", "node before, 255 for none", "version counter"},

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "include/core.h"
 #include "include/event.h"
+#include "include/fence_evidence.h"
 #include "util/parse.h"
 #include "util/utf8.h"
 
@@ -543,6 +544,11 @@ enum event_severity event_severity(const struct event *event)
 	case EVENT_FENCE_ON:
 		if (value == NOT_SWITCHED_ON || value == STORAGE_NOT_BACK)
 			return EVENT_WARNING;
+		break;
+	case EVENT_FENCE_VERIFICATION:
+		if (value < FENCE_VERIFICATION_COUNT_ &&
+		    fence_is_faulty((enum fence_verification)value))
+			return EVENT_ERROR;
 		break;
 	case EVENT_FENCE_CHECK:
 		if (value < FENCE_CHECK_COUNT_)

@@ -67,7 +67,8 @@ _holdfast() {
 	"events "*) options="--follow --since --lines --severity -f -n" ;;
 	"explain "*) options="--event --list --detail" ;;
 	"fence status") options="--long --watch" ;;
-	"fence test"|"fence on") options="--timeout" ;;
+	"fence test") options="--power-cycle --level --yes -y --timeout" ;;
+	"fence on") options="--timeout" ;;
 	"fence off"|"fence reset"|"fence cycle") options="--yes -y --timeout" ;;
 	"fence history") options="--lines -n --detail" ;;
 	"fence confirm") options="--i-checked-that-it-is-off" ;;

@@ -150,6 +150,9 @@ complete -c holdfast -n '__holdfast_in fence status' -l long -d 'do not cut long
 complete -c holdfast -n '__holdfast_in fence status' -l watch -d 'show it again every 2 seconds'
 complete -c holdfast -n '__holdfast_in fence history' -s n -l lines -x -d 'only the newest'
 complete -c holdfast -n '__holdfast_in fence history' -l detail -d 'with the steps of each device'
+complete -c holdfast -n '__holdfast_in fence test' -l power-cycle -d 'really switch the standby node off and on'
+complete -c holdfast -n '__holdfast_in fence test' -l level -x -d 'the level of devices to test'
+complete -c holdfast -n '__holdfast_in fence test' -s y -l yes -d 'do not ask for confirmation'
 complete -c holdfast -n '__holdfast_in fence confirm' -l i-checked-that-it-is-off -d 'you did, at the machine'
 complete -c holdfast -n '__holdfast_at config' -a 'check apply export diff show'
 complete -c holdfast -n '__holdfast_at config check' -F

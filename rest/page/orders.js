@@ -83,6 +83,7 @@ function nodeFacts(n, status) {
 	const seen = foretold(), texts = seen.node === n.name ? seen.groups?.map(g => g.text).filter(Boolean) : null;
 	return [fact('Status', stateOf(n).word), fact('Votes', n.votes), fact('Addresses', n.links.map(l => l.peer_address).join(', ')),
 		fact('Monitors in error', n.monitors_in_error.join(', ')), fact('Fencing devices', fencing?.check_text ?? fencing?.check),
+		fact('Fencing verification', fencing?.verification),
 		n.status !== 'Offline' && fact('If it fails', !texts ? '\u2026' : texts.length ? h('ul', null, texts.map(t => h('li', {key: t}, t))) : 'all groups keep running')];
 }
 

@@ -110,6 +110,6 @@ export function places({status, sites, roles}) {
 	const rows = [...siteRows(sites, roles),
 		disk && row(`quorum disk ${disk.device}`, disk.status, disk.problem ?? (disk.voted_for.length ? `its vote is with ${disk.voted_for.join(', ')}` : '')),
 		...(status.arbiters ?? []).map(a => row(`arbiter ${a.address}`, a.status)),
-		...(status.fencing ?? []).map(f => row(`fencing of ${f.server}`, f.check === 'Unused' ? 'Unused' : f.check, f.state !== 'idle' ? f.state : f.check_text))];
+		...(status.fencing ?? []).map(f => row(`fencing of ${f.server}`, f.check === 'Unused' ? 'Unused' : f.check, f.state !== 'idle' ? f.state : f.check_text ?? f.verification))];
 	return rows.some(Boolean) && h('section', {'aria-label': 'Sites, disks and fencing'}, h('h2', null, 'Sites, disks and fencing'), h('ul', {class: 'rows'}, rows));
 }

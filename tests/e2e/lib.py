@@ -720,6 +720,25 @@ groups = {self.groups or self.default_groups()};
             self.wait_members(n, self.names)
         return owner
 
+    def fence_devices(self, node, of=None):
+        """The fence devices of the other nodes, as `node` knows them; None if it does not answer."""
+        try:
+            with Varlink(self.socket(node)) as agent:
+                targets = agent.call('FenceStatus')['parameters']['servers']
+        except (OSError, KeyError, ValueError):
+            return None
+        return [device for target in targets if not target['self'] and of in (None, target['name'])
+                for level in target['levels'] for device in level['devices']]
+
+    def wait_fencing_verified(self):
+        """Every node has judged every device: it is trusted, faulty, or does not respond."""
+        def judged(node):
+            devices = self.fence_devices(node)
+            return devices is not None and all(
+                d.get('verification') != 'unverified' or d['status'] == 'Error' for d in devices)
+        for n in self.names:
+            self.wait(f'{n} to verify the fence devices', lambda n=n: judged(n))
+
     def memory_kb(self, node):
         with open(f'/proc/{self.agents[node].pid}/status', encoding='ascii') as f:
             return next(int(x.split()[1]) for x in f if x.startswith('VmRSS'))

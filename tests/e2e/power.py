@@ -151,6 +151,17 @@ class Powered(Cluster):
         return super().config_text(node) + f'fencing = {{ {self.fencing} devices = ( {devices} ); }};\n'
 
     # ---- set-up ----
+    def up(self, start=True):
+        super().up(start)
+        if start:
+            self.wait_fencing_verified()
+        return self
+
+    def wait_stable(self):
+        owner = super().wait_stable()
+        self.wait_fencing_verified()
+        return owner
+
     def make_net(self):
         super().make_net()
         sh('ip', '-n', self.ns('sw'), 'link', 'add', 'brm', 'type', 'bridge', 'stp_state', '0', 'mcast_snooping', '0')

@@ -184,3 +184,29 @@ story what somebody else has confirmed counts without an order (X12, Q2)
 	3 nodes that fence; let life = n0.incarnation
 	the devices of n0 fail; power off n0; during 1s g0 nowhere
 	n2 gets FENCED node=n0 incarnation=life; within 200ms g0 on n1 # X6: told by its rows
+
+# ---- X16: verification ----
+
+story an unverified level is not used, and the next one is (X16)
+	3 nodes that fence; for n in n1 n2: $n distrusts levels 1 of n0
+	power off n0; within 1s g0 on n1; n_tried = 1; tried[0] = 1
+
+story nothing is taken over without a verified level, and at once when there is one (X16)
+	3 nodes that fence with fence_retry_wait_us=1min
+	for n in n1 n2: $n distrusts levels 3 of n0
+	power off n0; during 5s g0 nowhere; no shot; seen[EVENT_FENCE_EXHAUSTED] >= 1
+	n1 finds the devices of n0 NORMAL; within 500ms g0 on n1
+
+story a member that has verified the devices fences for a coordinator that has not (X5, X16)
+	3 nodes that fence; n1 distrusts levels 3 of n0
+	power off n0; within 1s g0 on n1; n2 has shot at n0 once; no event FENCE_EXHAUSTED
+
+story a level that loses its verification while it works confirms nothing (X16)
+	3 nodes that fence; power off n0; within 500ms a device is at work
+	for n in n1 n2: $n distrusts levels 3 of n0
+	during 2s g0 nowhere; no event FENCE_CONFIRMED
+
+story a reading of off by an unverified level is no proof (X10a, X16)
+	3 nodes that fence; for n in n1 n2: $n distrusts levels 3 of n0
+	let life = n0.incarnation; power off n0; wait 1s
+	n1 gets FENCED node=n0 incarnation=life; during 1s g0 nowhere

@@ -285,6 +285,20 @@ story the devices of a node do not respond
 	set votes_total=3 votes_view=3 n0.votes=2 # so that only the check matters
 	it is DEGRADED with "no fencing device of node n1 responds. Check"
 
+story the devices of a node are not verified, or not trusted
+	two nodes that fence; set n1.fence_check=FENCE_CHECK_UNKNOWN n1.fence_pending=yes
+	it is UNPROTECTED with "node n1 cannot be fenced until its fencing devices are verified"
+	set n1.fence_pending=no n1.fence_check=FENCE_CHECK_ERROR n1.fence_fault="bmc: controls node n0"
+	it is UNPROTECTED with "node n1 cannot be fenced: bmc: controls node n0"
+	set g1.current=n0; it is DEGRADED with "node n1 cannot be fenced"
+	set n1.fence_check=FENCE_CHECK_NORMAL # a later level is the faulty one
+	it is DEGRADED with "fencing of node n1 is degraded: bmc: controls node n0"
+
+story a fenced node could not be switched on again
+	two nodes that fence; set g1.current=n0; n1 is out as SILENT
+	set n1.fence_on_failure="bmc: power is off"
+	it is UNPROTECTED with "node n1 was fenced and is not on again: bmc: power is off"
+
 story a group waits for a node to be fenced
 	two nodes that fence; n1 is out as SILENT; g1 is offline; set g1.may_run_on=n1
 	give n1 fence_executor=n0 fence_state=FENCE_DELAYED; it is DOWN with "n0 is fencing n1"

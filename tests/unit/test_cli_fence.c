@@ -85,6 +85,9 @@ TEST(fence_test)
 	json = run_json("fence test --json", CLI_OK);
 	assert_int_equal(json_array_size(json_object_get(json, "tests")), 1);
 	json_decref(json);
+	expect("fence test --power-cycle", CLI_USAGE, NULL, "needs the name of a standby node");
+	expect("fence test beta --level 2", CLI_USAGE, NULL, "--level needs --power-cycle");
+	expect("fence test beta --power-cycle", CLI_USAGE, NULL, "--yes");
 	agent_start("node-down");
 	expect("fence test --timeout 50ms", CLI_FAILED, "beta: Normal", "gamma: failed");
 }

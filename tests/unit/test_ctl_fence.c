@@ -91,6 +91,11 @@ const struct fence_device *fencing_device(const struct fencing *, size_t i)
 	return i < COUNT(around.devices) ? &around.devices[i] : NULL;
 }
 
+void fencing_summary(const struct fencing *, uint8_t, struct fence_summary *ret)
+{
+	*ret = (struct fence_summary){.verification = FENCE_SEEN_ON};
+}
+
 const struct fence_record *fencing_record(const struct fencing *, size_t i)
 {
 	return i < COUNT(around.records) ? &around.records[i] : NULL;
@@ -107,6 +112,8 @@ static int begin(void **state)
 	config.fencing.devices[1].timeout_us = 5000000;
 	config.nodes[0].n_fence_levels = 1;
 	config.nodes[1].n_fence_levels = 2;
+	config.nodes[0].fence[0].n_devices = config.nodes[1].fence[0].n_devices = 1;
+	config.nodes[1].fence[1].n_devices = 1;
 	config.nodes[1].fence[1].devices[0].device = 1;
 	world.fence[1].check_by[0] = FENCE_CHECK_DEGRADED;
 	world.fence[1].check_by[2] = FENCE_CHECK_NORMAL;
@@ -365,6 +372,20 @@ TEST(orders, begin, world_end)
 		json_has(call.last, "{'power': 'off', 'level': 2}");
 	}
 	assert_int_equal(around.n_orders, 10); /* places are free again */
+}
+
+TEST(power_test, begin, world_end)
+{
+	const struct fence_end end = {.ok = true};
+
+	call_method(&call, ctl_fence_order, "FenceTest", "{'server':'n2'}");
+	assert_false(around.order.power_test);
+	around.order.end(&end, around.order.userdata);
+	call_method(&call, ctl_fence_order, "FencePowerTest", "{'server':'n2','level':2}");
+	assert_true(around.order.power_test && around.order.level == 1);
+	around.order.end(&end, around.order.userdata);
+	call_method(&call, ctl_fence_order, "FencePowerTest", "{'server':'n2','level':257}");
+	assert_int_equal(around.n_orders, 2);
 }
 
 TEST(refused, begin, world_end)

@@ -44,6 +44,15 @@ static void make_core(struct host *host)
 	assert_int_equal(core_new(&config, NULL, NULL, clock_boot(), &host->core), 0);
 }
 
+static void set_verification(struct fixture *f, enum fence_verification verification)
+{
+	for (uint8_t l = 0; l < 2; l++) {
+		struct fence_level *level = &f->fencing->targets[1].levels[l];
+
+		level->evidence.device[0] = level->announced = (uint8_t)verification;
+	}
+}
+
 /* Level 1 of each node is the device d1, level 2 is d2; at first only n2 uses its levels. */
 static int setup(void **state)
 {
@@ -66,6 +75,7 @@ static int setup(void **state)
 	make_core(&f->w.host);
 	assert_int_equal(fencing_new(&f->w.host, &f->fencing), 0);
 	f->fencing->check_at[0] = f->fencing->check_at[1] = HA_TIME_NEVER;
+	set_verification(f, FENCE_SEEN_ON);
 	return scratch_new(state);
 }
 
@@ -383,6 +393,8 @@ AGENT_TEST(reload)
 	assert_true(fencing->check_at[0].us == HA_TIME_NEVER.us);
 	assert_string_equal(fencing_device(f->fencing, 2)->target_name, "n2");
 	assert_null(fencing_device(f->fencing, 3));
+	/* X20: the level that only moved is still verified, and the core is told so */
+	assert_int_equal(await(f, CORE_EVENT_FENCE_CHECK)->event.fence_check.unverified, 2);
 }
 
 /* ---- by hand ---- */
@@ -391,7 +403,8 @@ static void on_step(const struct fence_step *step, void *userdata)
 {
 	struct fixture *f = userdata;
 
-	assert_string_equal(step->device, "d1");
+	assert_string_equal(step->device,
+			    strcmp(step->step, "verify") == 0 && step->level ? "d2" : "d1");
 	f->n_steps++;
 }
 
@@ -452,6 +465,22 @@ AGENT_TEST(by_hand)
 	/* no life of it is known: it was off then, and that is all */
 	done_by_hand(f, FENCE_VERB_OFF, CONFIRMED);
 	assert_int_equal(await(f, CORE_EVENT_FENCED)->event.fenced.incarnation, 0);
+}
+
+/* X16: an unverified level may be used by hand, but proves nothing. A faulty one is not used. */
+AGENT_TEST(by_hand_unverified)
+{
+	set_verification(f, FENCE_UNVERIFIED);
+	assert_false(done_by_hand(f, FENCE_VERB_OFF, CONFIRMED));
+	assert_has(f->end.text, "not verified");
+	assert_int_equal(f->w.queue.n, 0);
+	set_verification(f, FENCE_WRONG_MACHINE);
+	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 1), -ENODEV);
+	assert_int_equal(by_hand(f, FENCE_VERB_CYCLE, 1), -ENODEV);
+	f->fencing->targets[1].levels[1].evidence.device[0] = FENCE_SEEN_ON;
+	assert_true(done_by_hand(f, FENCE_VERB_OFF, CONFIRMED));
+	assert_int_equal(await(f, CORE_EVENT_FENCED)->event.fenced.level, 1);
+	assert_log("n1 n2 1 off\nn1 n2 2 off\nn1 n2 2 off\n");
 }
 
 AGENT_TEST(by_hand_refused)
@@ -561,6 +590,63 @@ AGENT_TEST(late_and_waits)
 	await(f, CORE_EVENT_FENCED);
 	await_jobs(f);
 	assert_log("n1 n2 1 status\nn1 n2 1 status\nn1 n2 1 status\n");
+}
+
+/* X16: "off" from an unverified device does not mean that the node is already off. */
+AGENT_TEST(unverified_is_not_read)
+{
+	make_tie(f);
+	set_verification(f, FENCE_UNVERIFIED);
+	fencing_late(f->fencing, 1);
+	fencing_waits(f->fencing, 1);
+	assert_null(f->fencing->jobs);
+}
+
+/* ---- switching on again ---- */
+
+static const char *on_failure(const struct fixture *f)
+{
+	static struct fence_summary summary;
+
+	fencing_summary(f->fencing, 1, &summary);
+	return summary.on_failure;
+}
+
+static void switch_on_now(struct fixture *f)
+{
+	assert_true(f->fencing->on_at[1].us > 0);
+	script(f, END("done", "on"));
+	f->fencing->on_at[1] = clock_boot();
+	turn(f);
+	await_jobs(f);
+}
+
+AGENT_TEST(failed_on_is_repeated)
+{
+	script(f, FAILED);
+	order(f, 5, 1, FENCE_ORDER_ON);
+	await_done(f, 5, RESOURCE_RESULT_FAILED);
+	assert_string_equal(on_failure(f), "why");
+	switch_on_now(f);
+	assert_log("n1 n2 2 on\nn1 n2 2 on\n");
+	assert_string_equal(on_failure(f), "");
+	assert_false(has_plans(f));
+}
+
+/* The second "off" may still be in the queue of the device when the first takes effect. */
+AGENT_TEST(on_waits_for_repeated_off)
+{
+	order_off(f, 5, 0, FAILED);
+	await_done(f, 5, RESOURCE_RESULT_FAILED);
+	f->fencing->targets[1].first_off[0].us -= 25 * USEC_PER_SEC;
+	order_off(f, 6, 0, CONFIRMED);
+	await_done(f, 6, RESOURCE_RESULT_OK);
+	order(f, 7, 0, FENCE_ORDER_ON);
+	assert_done(f, 7, RESOURCE_RESULT_FAILED, "postponed");
+	assert_true(ha_time_since(f->fencing->on_at[1], clock_boot()) > 10 * USEC_PER_SEC);
+	assert_has(on_failure(f), "postponed");
+	switch_on_now(f);
+	assert_log("n1 n2 1 off\nn1 n2 1 off\nn1 n2 1 on\n");
 }
 
 /* ---- this server itself ---- */

@@ -42,8 +42,10 @@ static const char player[] =
 	"echo 'Success: Powered OFF';;\n"
 	"on) echo on >$state; echo 'Success: Powered ON';;\n"
 	"monitor) ;;\n"
+	"identify) cat identity;;\n"
 	"reboot|reset|cycle|diag) echo on >$state;;\n"
 	"status) case $mode in back) echo on >$state;;\n"
+	"slow) sleep 0.6;;\n"
 	"broken) echo 'sh: syntax error' >&2; exit 2;; mute) exit 2;; esac\n"
 	"[ \"$(cat $state 2>/dev/null)\" = off ] && { echo 'Status: OFF'; exit 2; }\n"
 	"echo 'Status: ON';;\n"
@@ -117,6 +119,7 @@ static void add(struct world *w, const char *mode, const char *plug)
 	w->config.fencing.devices[i] = (struct fence_device_config){.name = {'d', (char)('1' + i)},
 								    .agent = w->agent,
 								    .timeout_us = 5 * USEC_PER_SEC,
+								    .check_identity = true,
 								    .parameters = w->parameters[i],
 								    .secrets = w->secrets};
 	set_mode(w, i, mode);
@@ -307,6 +310,31 @@ TOOL_TEST(order)
 	assert_int_equal(config_fence_level_us(&w->config, 0, 0), 0);
 }
 
+/* Many agents switch and read only one entry of a list. */
+TOOL_TEST(list_of_plugs)
+{
+	static const char calls[] = "ok 1 off\nok 2 off\nok 1 status\nok 2 status\n";
+
+	add(w, "ok", "1, 2");
+	confirms(w);
+	assert_calls(calls);
+	assert_int_equal(config_fence_level_us(&w->config, 1, 0), 10 * USEC_PER_SEC);
+	w->config.nodes[1].fence[0].devices[0].plug = NULL;
+	w->parameters[0][1] = text_of("plug=1,2");
+	confirms(w);
+	assert_calls(calls);
+	w->parameters[0][1] = text_of("port=1,2");
+	confirms(w);
+	assert_calls(calls);
+	w->config.nodes[1].fence[0].devices[0].plug = text_of("1;2");
+	w->parameters[0][1] = text_of("plug_separator=;");
+	confirms(w);
+	assert_calls(calls);
+	w->config.nodes[1].fence[0].devices[0].plug = text_of("1;");
+	fails(w, FENCE_VERB_OFF, "");
+	assert_calls("");
+}
+
 /* Several devices come at once. */
 TOOL_TEST(side_by_side)
 {
@@ -450,6 +478,7 @@ TOOL_TEST(check)
 TOOL_TEST(test)
 {
 	add(w, "ok", "1");
+	set_timeouts(w, 60000); /* a loaded machine must not fail the test of the timeout */
 	looks(w, FENCE_VERB_TEST, NULL);
 	w->parameters[0][1] = text_of("ipport=many");
 	looks(w, FENCE_VERB_TEST, "ipport must be a number, not");
@@ -460,6 +489,30 @@ TOOL_TEST(test)
 	looks(w, FENCE_VERB_TEST, "the fence agent needs a plug");
 	scratch_write("metadata", "<resource-agent><nonsense>", 0600);
 	looks(w, FENCE_VERB_TEST, "is not XML");
+}
+
+TOOL_TEST(identify)
+{
+	add(w, "ok", "1");
+	metadata("<action name='identify'/>");
+	scratch_write("identity", "name=rack 4\nuuid=00112233-4455-6677-8899-aabbccddeeff\n", 0600);
+	looks(w, FENCE_VERB_CHECK, NULL);
+	assert_calls("ok 1 monitor\nok 1 status\nok 1 identify\n");
+	assert_has(w->output, "\"uuid\":\"00112233-4455-6677-8899-aabbccddeeff\"");
+	assert_has(w->output, "rack 4, UUID 00112233");
+	assert_int_equal(unlink(in_scratch("identity")), 0);
+	looks(w, FENCE_VERB_CHECK, "identify:");
+	w->config.fencing.devices[0].check_identity = false;
+	looks(w, FENCE_VERB_CHECK, NULL);
+}
+
+/* One reading fits into the timeout; the four sessions of an "off" would not. */
+TOOL_TEST(timeout_too_short)
+{
+	add(w, "slow", "1");
+	set_timeouts(w, 2300);
+	looks(w, FENCE_VERB_TEST, "the timeout of 2.3 s is too short");
+	assert_has(w->output, "Set timeout = ");
 }
 
 TOOL_TEST(as_the_agent_offers)
@@ -475,6 +528,10 @@ TOOL_TEST(as_the_agent_offers)
 	metadata("<action name='reboot'/>");
 	run(w, FENCE_VERB_RESET);
 	assert_calls("ok 1 reboot-cycle\n");
+	assert_has(w->output, "which was not confirmed");
+	/* fence_pve reports a refused cycle as a success */
+	run(w, FENCE_VERB_CYCLE);
+	assert_calls("ok 1 off\nok 1 status\nok 1 on\n");
 	fails(w, FENCE_VERB_DIAG, "has no action diag");
 	/* off and on by us, but never of this server itself */
 	metadata("");
@@ -518,6 +575,26 @@ TOOL_TEST(configuration)
 	w->parameters[0][0] = (char[]){"colour=red"};
 	assert_string_equal(inspect(w),
 			    "7: device \"d1\": the fence agent needs the parameter mode");
+}
+
+/* As fence_redfish, whose plug is only another name for its address. */
+TOOL_TEST(plug_is_ignored)
+{
+	add(w, "ok", "1");
+	metadata("</actions><parameters><parameter name='port_as_ip'/></parameters><actions>");
+	assert_has(inspect(w), "refused: device \"d1\": the fence agent ignores plugs");
+	fails(w, FENCE_VERB_CHECK, "ignores plugs");
+	fails(w, FENCE_VERB_OFF, "ignores plugs");
+	w->parameters[0][1] = text_of("port_as_ip=1");
+	confirms(w);
+}
+
+/* It would take the name of the target for that of the Proxmox host. */
+TOOL_TEST(proxmox_gets_no_nodename)
+{
+	use_agent(w, "fence_pve");
+	add(w, "ok", "1");
+	fails(w, FENCE_VERB_STATUS, "no node");
 }
 
 /* One that takes its parameters from standard input only, and would else reboot a node; and whose

@@ -524,6 +524,8 @@ static int start(struct world *w, const struct core_seed *seed)
 			continue;
 		config_to_core(w->config, n, core);
 		core->lull_us = 0;
+		for (uint8_t k = 0; k < core->n_nodes; k++)
+			core->nodes[k].unverified_levels = 0; /* every device works here */
 		core->n_volumes = 0; /* which copies are complete is not known here */
 		r = core_new_seeded(core, seed, w->now, &w->nodes[n].core);
 	}

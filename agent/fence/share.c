@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Nodes send each other a report with their own identity, their findings about each node's fence
+ * devices, and the results of power-cycle tests. A report is repeated until it is acknowledged.
+ */
+#include "agent/fence/internal.h"
+
+#include "include/hb.h"
+#include "util/clock.h"
+#include "util/log.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#define RESEND_FIRST_US (100 * USEC_PER_MSEC)
+#define RESEND_MOST_US	(5 * USEC_PER_SEC) /* an older version never acknowledges */
+
+_Static_assert(FENCE_REPORT_SIZE <= HB_BLOB_MAX, "a report fits into one datagram");
+
+/* ---- sending ---- */
+
+static struct fence_finding finding_of(const struct fencing *fencing, uint8_t target)
+{
+	struct fence_finding finding = {.controls = NODE_NONE};
+
+	for (uint8_t l = 0; l < fencing->targets[target].n_levels; l++) {
+		enum fence_verification grade = fence_level_grade(fencing, target, l);
+
+		if (fence_is_trusted(grade) && finding.verification == FENCE_UNVERIFIED)
+			finding.verification = (uint8_t)grade;
+		if (fence_is_faulty(grade) && finding.fault == FENCE_UNVERIFIED) {
+			finding.fault = (uint8_t)grade;
+			finding.controls = fencing->targets[target].levels[l].controls;
+		}
+	}
+	if (finding.verification == FENCE_UNVERIFIED)
+		finding.verification = finding.fault;
+	return finding;
+}
+
+static void add_tests(const struct fencing *fencing, enum fence_test_result result,
+		      struct fence_report *report)
+{
+	for (uint8_t n = 0; n < NODES_MAX; n++)
+		for (uint8_t l = 0; l < fencing->targets[n].n_levels; l++) {
+			const struct fence_level *level = &fencing->targets[n].levels[l];
+
+			if (level->evidence.test == result && level->evidence.test_number &&
+			    report->n_tests < FENCE_REPORT_TESTS)
+				report->tests[report->n_tests++] = (struct fence_report_test){
+					level->fingerprint, level->evidence.test_number,
+					(uint8_t)result};
+		}
+}
+
+static void make_report(const struct fencing *fencing, struct fence_report *ret)
+{
+	const struct host *host = fencing->host;
+	uint8_t data[FENCE_REPORT_SIZE];
+
+	*ret = (struct fence_report){.identity = fencing->identities[host->self],
+				     .n_nodes = host->config->n_nodes};
+	for (uint8_t n = 0; n < ret->n_nodes; n++)
+		ret->findings[n] = finding_of(fencing, n);
+	/* If they do not all fit, the results that withdraw trust go first. */
+	add_tests(fencing, FENCE_TEST_NOT_PASSED, ret);
+	add_tests(fencing, FENCE_UNTESTED, ret);
+	add_tests(fencing, FENCE_TEST_PASSED, ret);
+	(void)fence_report_encode(ret, data); /* for the digest */
+}
+
+static void send_report(struct fencing *fencing, uint8_t node, struct fence_report *report)
+{
+	uint8_t data[FENCE_REPORT_SIZE];
+
+	report->wants_reply = fencing->peers[node].acknowledged != report->digest;
+	report->acknowledges = fencing->peers[node].report.digest;
+	hb_lan_send_blob(fencing->lan, node, data, fence_report_encode(report, data), clock_boot());
+}
+
+void fence_share_changed(struct fencing *fencing)
+{
+	fencing->share_at = clock_boot();
+	fencing->resend_us = RESEND_FIRST_US;
+}
+
+void fence_share_send(struct fencing *fencing, ha_time now)
+{
+	struct fence_report report;
+
+	fencing->share_at = HA_TIME_NEVER;
+	if (!fencing->lan || fencing->n_devices == 0)
+		return;
+	make_report(fencing, &report);
+	for (uint8_t n = 0; n < fencing->host->config->n_nodes; n++) {
+		if (!fencing->peers[n].heard || fencing->peers[n].acknowledged == report.digest)
+			continue;
+		send_report(fencing, n, &report);
+		fencing->share_at = ha_time_add(now, fencing->resend_us);
+	}
+	fencing->resend_us =
+		2 * fencing->resend_us < RESEND_MOST_US ? 2 * fencing->resend_us : RESEND_MOST_US;
+}
+
+/* ---- receiving ---- */
+
+static void take_test(struct fencing *fencing, uint8_t from, const struct fence_report_test *test)
+{
+	char text[EVENT_TEXT_SIZE];
+
+	(void)snprintf(text, sizeof text, "reported by %s",
+		       fencing->host->config->nodes[from].name);
+	for (uint8_t n = 0; n < NODES_MAX; n++)
+		for (uint8_t l = 0; l < fencing->targets[n].n_levels; l++) {
+			struct fence_level *level = &fencing->targets[n].levels[l];
+
+			if (level->fingerprint != test->fingerprint ||
+			    !fence_evidence_add_test(&level->evidence, test->number, test->result))
+				continue;
+			level->fault[0] = '\0';
+			fence_verify_changed(fencing, n, l, text);
+			fence_check_soon(fencing, n);
+		}
+}
+
+void fence_share_take_tests(struct fencing *fencing, uint8_t from)
+{
+	const struct fence_report *report = &fencing->peers[from].report;
+
+	for (uint8_t i = 0; i < report->n_tests; i++)
+		take_test(fencing, from, &report->tests[i]);
+}
+
+static void take_identity(struct fencing *fencing, uint8_t from, const struct fence_identity *own)
+{
+	if (memcmp(own, &fencing->identities[from], sizeof *own) == 0)
+		return;
+	fencing->identities[from] = *own;
+	fencing->save_at = ha_time_min(fencing->save_at, clock_boot());
+	/* The device of any node may turn out to control this one. */
+	for (uint8_t n = 0; n < fencing->host->config->n_nodes; n++)
+		fence_check_soon(fencing, n);
+}
+
+bool fencing_receive(struct fencing *fencing, uint8_t from, const void *data, size_t n)
+{
+	struct fence_peer *peer = &fencing->peers[from];
+	struct fence_report report;
+
+	if (n == 0 || *(const uint8_t *)data != FENCE_REPORT_FORMAT)
+		return false;
+	if (fence_report_decode(data, n, &report) < 0) {
+		log_debug("malformed fencing report from node %u, ignoring", from);
+		return true;
+	}
+	peer->report = report;
+	peer->acknowledged = report.acknowledges;
+	take_identity(fencing, from, &report.identity);
+	fence_share_take_tests(fencing, from);
+	make_report(fencing, &report);
+	if (peer->report.wants_reply)
+		send_report(fencing, from, &report);
+	if (peer->acknowledged != report.digest)
+		fencing->share_at =
+			ha_time_min(fencing->share_at, ha_time_add(clock_boot(), RESEND_FIRST_US));
+	return true;
+}
+
+/* ---- what is shown ---- */
+
+static void describe(const struct config *config, uint8_t target,
+		     const struct fence_finding *finding, char ret[FENCE_TEXT])
+{
+	const char *name = config->nodes[target].name;
+	const char *other = names_node(config, finding->controls);
+
+	if (finding->fault == FENCE_WRONG_MACHINE)
+		(void)snprintf(ret, FENCE_TEXT, "a device controls %s%s, not node %s",
+			       other ? "node " : "another machine", other ? other : "", name);
+	else if (finding->fault == FENCE_READS_OFF)
+		(void)snprintf(ret, FENCE_TEXT, "a device reads off although node %s is running",
+			       name);
+	else if (finding->fault == FENCE_TEST_FAILED)
+		(void)snprintf(ret, FENCE_TEXT, "the power-cycle test of node %s failed", name);
+}
+
+/* False: `by` is not asked about `target`, or has not reported on it. */
+static bool finding_by(const struct fencing *fencing, uint8_t by, uint8_t target,
+		       struct fence_finding *ret)
+{
+	const struct fence_peer *peer = &fencing->peers[by];
+
+	if (by == target)
+		return false;
+	if (by == fencing->host->self) {
+		*ret = finding_of(fencing, target);
+		return true;
+	}
+	*ret = peer->report.findings[target];
+	return peer->heard && target < peer->report.n_nodes;
+}
+
+void fencing_summary(const struct fencing *fencing, uint8_t target, struct fence_summary *ret)
+{
+	const struct fence_target *own = &fencing->targets[target];
+	struct fence_finding finding;
+
+	*ret = (struct fence_summary){0};
+	if (own->n_levels == 0)
+		return;
+	memcpy(ret->on_failure, own->on_failure, sizeof ret->on_failure);
+	/* This node's own text comes first, because it names the device. */
+	for (uint8_t l = 0; target != fencing->host->self && l < own->n_levels; l++)
+		if (!ret->fault[0] && fence_is_faulty(fence_level_grade(fencing, target, l)))
+			memcpy(ret->fault, own->levels[l].fault, sizeof ret->fault);
+	for (uint8_t by = 0; by < fencing->host->config->n_nodes; by++) {
+		if (!finding_by(fencing, by, target, &finding))
+			continue;
+		if (finding.verification > ret->verification)
+			ret->verification = finding.verification;
+		if (!ret->fault[0])
+			describe(fencing->host->config, target, &finding, ret->fault);
+	}
+}

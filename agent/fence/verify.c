@@ -1,0 +1,422 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Verification of fence devices (docs/fencing.md, rules X16 to X20): compares the readings of a
+ * check with the target's heartbeats and identity, and keeps the result across restarts.
+ */
+#include "agent/fence/internal.h"
+
+#include "agent/files/files.h"
+#include "util/clock.h"
+#include "util/file.h"
+#include "util/hash.h"
+#include "util/log.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#define DMI_DIRECTORY	 "/sys/class/dmi/id"
+#define DMI_VARIABLE	 "HOLDFAST_DMI_DIRECTORY" /* for tests, whose nodes share one machine */
+#define IDENTITY_WAIT_US (2 * USEC_PER_SEC)	  /* an older version never sends its identity */
+#define SAVE_LIMIT_US	 (30 * USEC_PER_SEC)
+#define SAVE_AGAIN_US	 (10 * USEC_PER_SEC)
+
+/* ---- questions ---- */
+
+enum fence_verification fence_level_grade(const struct fencing *fencing, uint8_t target,
+					  uint8_t level)
+{
+	return fence_evidence_grade(&fencing->targets[target].levels[level].evidence);
+}
+
+uint8_t fence_unverified_levels(const struct fencing *fencing, uint8_t target)
+{
+	unsigned int mask = 0;
+
+	for (uint8_t l = 0; l < fencing->host->config->nodes[target].n_fence_levels; l++)
+		if (!fence_is_trusted(fence_level_grade(fencing, target, l)))
+			mask |= 1U << l;
+	return (uint8_t)mask;
+}
+
+bool fence_peer_is_heard(const struct fencing *fencing, uint8_t node, struct core_peer_info *ret)
+{
+	core_peer_info(fencing->host->core, node, clock_boot(), ret);
+	if (ret->state == PEER_LEFT || ret->state == PEER_QUARANTINED)
+		return ret->paths != 0;
+	return ret->state != PEER_UNKNOWN && ret->state != PEER_SILENT;
+}
+
+bool fence_runs_group(const struct fencing *fencing, uint8_t node, uint16_t *ret_group)
+{
+	const struct host *host = fencing->host;
+	struct core_group_info info;
+
+	for (uint16_t g = 0; g < host->config->n_groups; g++) {
+		core_group_info(host->core, g, clock_boot(), &info);
+		*ret_group = g;
+		if (info.current == node ||
+		    (info.intent.wanted == WANTED_ONLINE && info.intent.owner == node))
+			return true;
+	}
+	return false;
+}
+
+/* ---- the ledger ---- */
+
+static void export_ledger(const struct fencing *fencing, struct fence_ledger *ret)
+{
+	*ret = (struct fence_ledger){.n_nodes = NODES_MAX};
+	for (uint8_t n = 0; n < NODES_MAX; n++) {
+		const struct fence_target *target = &fencing->targets[n];
+
+		ret->nodes[n] =
+			(struct fence_ledger_node){target->name_hash, fencing->identities[n]};
+		for (uint8_t l = 0; l < target->n_levels; l++)
+			ret->levels[ret->n_levels++] = (struct fence_ledger_level){
+				target->levels[l].fingerprint, target->levels[l].evidence};
+	}
+}
+
+static void import_level(const struct config *config, const struct fence_ledger *ledger,
+			 uint8_t target, uint8_t l, struct fence_level *ret)
+{
+	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
+	uint8_t n = config_fence_outlets(config, &config->nodes[target].fence[l], outlets);
+
+	*ret = (struct fence_level){.fingerprint = fence_level_fingerprint(config, target, l),
+				    .evidence.n_devices = n,
+				    .controls = NODE_NONE};
+	for (uint16_t i = 0; i < ledger->n_levels; i++)
+		if (ledger->levels[i].fingerprint == ret->fingerprint &&
+		    ledger->levels[i].evidence.n_devices == n)
+			ret->evidence = ledger->levels[i].evidence;
+	ret->announced = (uint8_t)fence_evidence_grade(&ret->evidence);
+}
+
+/* Levels and nodes that the ledger does not know with these very settings start anew (X20). */
+static void import_ledger(struct fencing *fencing, const struct fence_ledger *ledger)
+{
+	const struct config *config = fencing->host->config;
+
+	for (uint8_t n = 0; n < NODES_MAX; n++) {
+		struct fence_target *target = &fencing->targets[n];
+		const char *name = config->nodes[n].name;
+		bool exists = n < config->n_nodes && !config->nodes[n].removed;
+
+		target->name_hash = exists ? hash64(HASH64_INIT, name, strlen(name)) : 0;
+		target->n_levels = n < config->n_nodes ? config->nodes[n].n_fence_levels : 0;
+		fencing->identities[n] = (struct fence_identity){0};
+		for (uint8_t i = 0; exists && i < ledger->n_nodes; i++)
+			if (ledger->nodes[i].name_hash == target->name_hash)
+				fencing->identities[n] = ledger->nodes[i].identity;
+		for (uint8_t l = 0; l < target->n_levels; l++)
+			import_level(config, ledger, n, l, &target->levels[l]);
+	}
+}
+
+void fence_verify_rebuild(struct fencing *fencing)
+{
+	struct fence_ledger ledger;
+
+	export_ledger(fencing, &ledger);
+	import_ledger(fencing, &ledger);
+}
+
+/* While a power-cycle test runs, the file says that it failed: it may switch off this node. */
+static void format_ledger(const struct fencing *fencing, char ret[FENCE_LEDGER_SIZE])
+{
+	const struct fence_power_test *test = &fencing->power_test;
+	struct fence_ledger ledger;
+
+	export_ledger(fencing, &ledger);
+	for (uint16_t i = 0; test->phase != POWER_TEST_NONE && i < ledger.n_levels; i++) {
+		struct fence_evidence *evidence = &ledger.levels[i].evidence;
+
+		if (ledger.levels[i].fingerprint == test->fingerprint)
+			(void)fence_evidence_add_test(evidence, evidence->test_number + 1,
+						      FENCE_TEST_NOT_PASSED);
+	}
+	fence_ledger_format(&ledger, ret);
+}
+
+static uint64_t ledger_hash(const struct fencing *fencing, char text[FENCE_LEDGER_SIZE])
+{
+	format_ledger(fencing, text);
+	return hash64(HASH64_INIT, text, strlen(text));
+}
+
+void fence_verify_load(struct fencing *fencing)
+{
+	const char *dmi = getenv(DMI_VARIABLE);
+	_cleanup_free_ char *text = NULL;
+	struct fence_ledger ledger = {0};
+	char path[PATH_MAX];
+	size_t n = 0;
+	int r;
+
+	(void)snprintf(path, sizeof path, "%s/" FENCE_LEDGER_FILE,
+		       fencing->host->config->state_directory);
+	r = file_load(path, FENCE_LEDGER_SIZE, &text, &n, NULL);
+	if (r >= 0)
+		r = fence_ledger_parse(text, n, &ledger);
+	if (r < 0 && r != -ENOENT)
+		log_warning("cannot read %s: %s. Fence devices are verified again", path,
+			    strerror(-r));
+	import_ledger(fencing, &ledger);
+	fencing->identities[fencing->host->self] = fence_identity_read(dmi ? dmi : DMI_DIRECTORY);
+	fencing->saved_hash = r >= 0 ? hash64(HASH64_INIT, text, n) : 0;
+}
+
+static void save_failed(struct fencing *fencing, const char *why)
+{
+	log_warning("cannot save the verification of the fence devices: %s", why);
+	fencing->save_at = ha_time_add(clock_boot(), SAVE_AGAIN_US);
+}
+
+static void saved(void *userdata, bool ok, const char *answer, size_t)
+{
+	struct fencing *fencing = userdata;
+
+	fencing->saved_hash = ok ? fencing->saving_hash : 0;
+	fencing->saving_hash = 0;
+	fencing->save_at = clock_boot(); /* it may have changed meanwhile */
+	if (!ok)
+		save_failed(fencing, answer);
+}
+
+bool fence_verify_is_saved(const struct fencing *fencing)
+{
+	char text[FENCE_LEDGER_SIZE];
+
+	return !fencing->saving_hash && ledger_hash(fencing, text) == fencing->saved_hash;
+}
+
+void fence_verify_save(struct fencing *fencing)
+{
+	char text[FENCE_LEDGER_SIZE];
+	uint64_t hash = ledger_hash(fencing, text);
+	const struct files_job job = {.lane = FILES_DISK,
+				      .limit_us = SAVE_LIMIT_US,
+				      .args = {"fence", fencing->host->config->state_directory},
+				      .text = text,
+				      .n = strlen(text),
+				      .done = saved,
+				      .userdata = fencing};
+	int r;
+
+	fencing->save_at = HA_TIME_NEVER;
+	if (!fencing->files || fencing->saving_hash || hash == fencing->saved_hash ||
+	    (fencing->n_devices == 0 && !fencing->saved_hash))
+		return;
+	r = files_run(fencing->files, &job);
+	if (r < 0)
+		save_failed(fencing, strerror(-r));
+	else
+		fencing->saving_hash = hash;
+}
+
+/* ---- changes ---- */
+
+static void announce(struct fencing *fencing, uint8_t target, uint8_t l, const char *text)
+{
+	struct fence_level *level = &fencing->targets[target].levels[l];
+	struct event event = host_event(fencing->host, EVENT_FENCE_VERIFICATION);
+
+	level->announced = (uint8_t)fence_level_grade(fencing, target, l);
+	event.node = target;
+	event.arg[0] = level->announced;
+	event.arg[1] = l + 1U;
+	(void)snprintf(event.text, sizeof event.text, "%.95s", text);
+	fencing->host->record(fencing->host, &event);
+}
+
+void fence_verify_changed(struct fencing *fencing, uint8_t target, uint8_t l, const char *text)
+{
+	fencing->save_at = ha_time_min(fencing->save_at, clock_boot());
+	fence_share_changed(fencing);
+	if (fencing->targets[target].levels[l].announced == fence_level_grade(fencing, target, l))
+		return;
+	announce(fencing, target, l, text);
+	fence_check_publish(fencing, target);
+}
+
+/* ---- readings ---- */
+
+void fence_verify_step(struct fence_job *job, const struct fence_step *step)
+{
+	struct fence_observation *seen = &job->seen[step->outlet];
+
+	if (step->ok && strcmp(step->step, "status") == 0) {
+		seen->power = step->power;
+	} else if (step->ok && strcmp(step->step, "identify") == 0) {
+		seen->identity = step->identity;
+		(void)snprintf(seen->machine, sizeof seen->machine, "%.*s",
+			       (int)sizeof seen->machine - 1, step->text);
+	}
+}
+
+/* Only a run in which every device answered, and no agent was refused, is evidence. */
+static bool has_readings(const struct fence_job *job)
+{
+	return (job->verb == FENCE_VERB_CHECK || job->verb == FENCE_VERB_TEST) && job->end.ok &&
+	       !job->stale;
+}
+
+/*
+ * A heartbeat that merely arrives after a reading may have been sent before the node lost power.
+ * One that echoes a time stamp of ours from after the reading cannot have been.
+ */
+static bool was_alive(const struct fencing *fencing, const struct fence_job *job)
+{
+	struct core_peer_info info;
+
+	if (job->target == fencing->host->self)
+		return true;
+	(void)fence_peer_is_heard(fencing, job->target, &info);
+	return job->heard_incarnation && job->heard_incarnation == info.incarnation &&
+	       ha_time_before(job->finished, info.alive_at);
+}
+
+static bool awaits_identity(const struct fencing *fencing, const struct fence_job *job, ha_time now)
+{
+	const struct fence_peer *peer = &fencing->peers[job->target];
+
+	for (size_t i = 0; i < FENCE_LEVEL_DEVICES_MAX; i++)
+		if (fence_identity_is_known(&job->seen[i].identity))
+			return !peer->report.digest &&
+			       ha_time_since(now, peer->heard_at) < IDENTITY_WAIT_US;
+	return false;
+}
+
+bool fence_verify_waits(const struct fencing *fencing, const struct fence_job *job, ha_time now)
+{
+	struct core_cluster_info cluster;
+	struct core_peer_info info;
+
+	if (!has_readings(job) || job->target == fencing->host->self ||
+	    !fence_peer_is_heard(fencing, job->target, &info) ||
+	    info.incarnation != job->heard_incarnation)
+		return false;
+	core_cluster_info(fencing->host->core, now, &cluster);
+	return ha_time_since(now, job->finished) < 2 * cluster.timeout_us + IDENTITY_WAIT_US &&
+	       (!was_alive(fencing, job) || awaits_identity(fencing, job, now));
+}
+
+/* A node that runs no group may really be cut off from its storage (X17). */
+static bool off_is_plausible(const struct fencing *fencing, const struct fence_job *job)
+{
+	uint16_t group;
+	bool off = false;
+
+	for (size_t i = 0; i < FENCE_LEVEL_DEVICES_MAX; i++)
+		off = off || job->seen[i].power == FENCE_READ_OFF;
+	return off &&
+	       (config_storage_levels(fencing->host->config, job->target) & 1U << job->level) &&
+	       !fence_runs_group(fencing, job->target, &group);
+}
+
+/* Why a device is not trusted, or what else is to be said about it; "" if there is nothing. */
+static void describe(const struct fencing *fencing, const struct fence_job *job, uint8_t i,
+		     uint8_t controls, char ret[FENCE_TEXT])
+{
+	const struct config *config = fencing->host->config;
+	const struct fence_level *level = &fencing->targets[job->target].levels[job->level];
+	enum fence_verification grade = fence_evidence_grade(&level->evidence);
+	const char *name = config->nodes[job->target].name;
+	uint8_t state = level->evidence.device[i];
+	bool off = job->seen[i].power == FENCE_READ_OFF;
+
+	ret[0] = '\0';
+	if (state == FENCE_WRONG_MACHINE && controls != NODE_NONE)
+		(void)snprintf(ret, FENCE_TEXT,
+			       "controls node %s, not node %s. Correct its address",
+			       config->nodes[controls].name, name);
+	else if (state == FENCE_WRONG_MACHINE)
+		(void)snprintf(ret, FENCE_TEXT,
+			       "controls another machine (%s), not node %s. Correct its address",
+			       *job->seen[i].machine ? job->seen[i].machine : "now unidentified",
+			       name);
+	else if (grade == FENCE_TEST_FAILED)
+		(void)snprintf(ret, FENCE_TEXT,
+			       "the power-cycle test of node %s failed. Correct the fault and "
+			       "repeat the test",
+			       name);
+	else if (state == FENCE_READS_OFF && !fence_is_trusted(grade))
+		(void)snprintf(
+			ret, FENCE_TEXT,
+			"reads off although node %s is running. Correct its address or plug%s",
+			name,
+			level->evidence.n_devices > 1
+				? "; if that power supply is really off, run the power-cycle "
+				  "test"
+				: "");
+	else if (!fence_is_trusted(grade))
+		(void)snprintf(ret, FENCE_TEXT,
+			       "not verified: it has not yet read on while node %s was running",
+			       name);
+	else if (off && was_alive(fencing, job) && !off_is_plausible(fencing, job))
+		(void)snprintf(ret, FENCE_TEXT, "off; node %s runs on another power supply", name);
+}
+
+/* Adds the step "verify" for one device, which is shown like those of the process. */
+static bool add_step(struct fencing *fencing, struct fence_job *job, uint8_t i, uint8_t controls)
+{
+	const struct fence_evidence *evidence =
+		&fencing->targets[job->target].levels[job->level].evidence;
+	const struct fence_device *device = fence_device_at(fencing, job->target, job->level, i);
+	enum fence_verification grade = fence_evidence_grade(evidence);
+	struct fence_step step = {.level = job->level, .outlet = i, .step = "verify"};
+
+	/* A check does not count a device as failed only because its node has not yet run. */
+	step.ok = fence_is_trusted(grade) ||
+		  (job->verb == FENCE_VERB_CHECK && grade == FENCE_UNVERIFIED) ||
+		  (grade != FENCE_TEST_FAILED && fence_is_trusted(evidence->device[i]));
+	memcpy(step.device, device->device, sizeof step.device);
+	memcpy(step.plug, device->plug, sizeof step.plug);
+	if (grade == FENCE_TEST_FAILED || fence_is_trusted(grade) ||
+	    !fence_is_trusted(evidence->device[i]))
+		describe(fencing, job, i, controls, step.text);
+	if (!step.text[0])
+		(void)snprintf(step.text, sizeof step.text, "%s",
+			       fence_verification_to_string(evidence->device[i]));
+	fence_job_add_step(job, &step);
+	if (!step.ok && !job->fault[0])
+		(void)snprintf(job->fault, sizeof job->fault, "%.31s%s%.31s: %.180s", step.device,
+			       step.plug[0] ? ":" : "", step.plug, step.text);
+	return step.ok;
+}
+
+void fence_verify_ended(struct fencing *fencing, struct fence_job *job)
+{
+	struct fence_level *level = &fencing->targets[job->target].levels[job->level];
+	struct fence_reading readings[FENCE_LEVEL_DEVICES_MAX] = {0};
+	uint8_t controls[FENCE_LEVEL_DEVICES_MAX] = {0};
+	bool ok = true;
+
+	if (!has_readings(job))
+		return;
+	level->controls = NODE_NONE;
+	for (uint8_t i = 0; i < level->evidence.n_devices; i++) {
+		readings[i].power = job->seen[i].power;
+		readings[i].match = (uint8_t)fence_identity_match(
+			&job->seen[i].identity, fencing->identities, job->target, &controls[i]);
+		if (controls[i] != NODE_NONE)
+			level->controls = controls[i];
+	}
+	fence_evidence_add(&level->evidence, readings,
+			   was_alive(fencing, job) && !off_is_plausible(fencing, job));
+	for (uint8_t i = 0; i < level->evidence.n_devices; i++) {
+		fence_device_at(fencing, job->target, job->level, i)->verification =
+			level->evidence.device[i];
+		ok = add_step(fencing, job, i, controls[i]) && ok;
+	}
+	if (!ok && job->verb == FENCE_VERB_TEST) {
+		job->end.ok = false;
+		memcpy(job->end.text, job->fault, sizeof job->end.text);
+	}
+	memcpy(level->fault, job->fault, sizeof level->fault);
+	fence_check_judge(fencing, job);
+	fence_verify_changed(fencing, job->target, job->level, job->fault);
+}

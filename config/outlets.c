@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Which outlets a level of fence devices acts on. */
+#include "include/config.h"
+
+#include <string.h>
+
+const char *config_fence_parameter(const struct fence_device_config *device, const char *name)
+{
+	size_t n = strlen(name);
+
+	for (size_t i = 0; device->parameters && device->parameters[i]; i++)
+		if (strncmp(device->parameters[i], name, n) == 0 && device->parameters[i][n] == '=')
+			return device->parameters[i] + n + 1;
+	return NULL;
+}
+
+bool config_fence_agent_is(const struct fence_device_config *device, const char *agent)
+{
+	const char *slash = device->agent ? strrchr(device->agent, '/') : NULL;
+	const char *name = slash ? slash + 1 : device->agent;
+
+	return name && strcmp(name, agent) == 0;
+}
+
+struct outlets {
+	struct fence_outlet *all;
+	uint8_t n;
+};
+
+/* `plug` has `length` bytes. False: it does not fit. */
+static bool add(struct outlets *outlets, const struct fence_device_config *device, const char *plug,
+		size_t length)
+{
+	struct fence_outlet outlet = {.device = device};
+
+	if (length > FENCE_PLUG_MAX)
+		return false;
+	memcpy(outlet.plug, plug, length);
+	for (uint8_t i = 0; i < outlets->n; i++)
+		if (outlets->all[i].device == device &&
+		    strcmp(outlets->all[i].plug, outlet.plug) == 0)
+			return true;
+	if (outlets->n == FENCE_LEVEL_DEVICES_MAX)
+		return false;
+	outlets->all[outlets->n++] = outlet;
+	return true;
+}
+
+/* False also for an empty entry, for which an agent might act on its default outlet. */
+static bool add_list(struct outlets *outlets, const struct fence_device_config *device,
+		     const char *list, const char *separator)
+{
+	for (;;) {
+		const char *next = strstr(list, separator), *end = next ? next : strchr(list, '\0');
+
+		while (list < end && *list == ' ')
+			list++;
+		while (list < end && end[-1] == ' ')
+			end--;
+		if (list == end || !add(outlets, device, list, (size_t)(end - list)))
+			return false;
+		if (!next)
+			return true;
+		list = next + strlen(separator);
+	}
+}
+
+static bool add_use(struct outlets *outlets, const struct fence_device_config *device,
+		    const char *plug)
+{
+	const char *separator = config_fence_parameter(device, "plug_separator");
+	const char *list = plug ? plug : config_fence_parameter(device, "plug");
+
+	if (!list)
+		list = config_fence_parameter(device, "port"); /* the former name of `plug` */
+	if (!separator || !*separator)
+		separator = ",";
+	if (list && strstr(list, separator))
+		return add_list(outlets, device, list, separator);
+	return add(outlets, device, plug ? plug : "", plug ? strlen(plug) : 0);
+}
+
+uint8_t config_fence_outlets(const struct config *config, const struct fence_level_config *level,
+			     struct fence_outlet ret[FENCE_LEVEL_DEVICES_MAX])
+{
+	struct outlets outlets = {.all = ret};
+
+	for (uint8_t i = 0; i < level->n_devices; i++)
+		if (!add_use(&outlets, &config->fencing.devices[level->devices[i].device],
+			     level->devices[i].plug))
+			return 0;
+	return outlets.n;
+}

@@ -1,0 +1,133 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Fence devices that are connected to nothing, or to another machine."""
+import contextlib
+import json
+import os
+import pathlib
+
+import pytest
+
+from lib import check
+from power import Powered, peers
+from test_fencing import failed_order, fencing, not_taken_over, other, watched
+
+pytestmark = [pytest.mark.netns, pytest.mark.root]
+
+
+class Identified(Powered):
+    """Each node has DMI data of its own, with the UUID that its BMC reports."""
+
+    def start(self, node, programs=None):
+        directory = f'{self.dir}/{node}/dmi'
+        os.makedirs(directory, exist_ok=True)
+        peers.write(f'{directory}/product_uuid', f'{self.bmc[node].uuid}\n')
+        self.env['HOLDFAST_DMI_DIRECTORY'] = directory
+        super().start(node, programs)
+
+
+def wait_verification(c, target, state, nodes=None):
+    for n in nodes or c.names:
+        c.wait(f'{n} to show the fencing of {target} as {state}',
+               lambda n=n: (fencing(c, n, target) or {}).get('verification') == state)
+
+
+def wait_verdict(c, node, text):
+    def verdict():
+        found = (c.status(node) or {}).get('verdict', {})
+        return found if text in json.dumps(found) else None
+    return c.wait(f'the status of {node} to say "{text}"', verdict)
+
+
+def is_saved(c, node):
+    """Looks for the levels in the ledger by their last fields (docs/disk-formats.md)."""
+    failed_with_two_outlets, seen_on = '000000010202', '00000000000105'
+    with contextlib.suppress(FileNotFoundError):
+        ledger = pathlib.Path(c.dir, node, 'state/fence-verification').read_text(encoding='ascii')
+        return failed_with_two_outlets in ledger and ledger.count(seen_on) == 2
+    return False
+
+
+def apply(c):
+    path = f'{c.dir}/new.conf'
+    peers.write(path, c.config_text('n1'))
+    c.cli('n1', 'config', 'apply', '--yes', path)
+
+
+def test_device_reads_off(use_cluster):
+    """The BMC of the owner begins to read off. That is reported, and nothing is taken over."""
+    c = use_cluster(Powered().up())
+    owner = c.wait_stable()
+    standby = other(c, owner)
+    wait_verification(c, owner, 'seen-on')
+    watched(c)
+    peers.write(f'{c.bmc[owner].dir}/power', '0\n')
+    c.bmc[owner].behave('lie')
+    message = f'reads off although node {owner} is running'
+    result = c.cli(standby, 'fence', 'test', check=False)
+    check(result.returncode == 1 and message in result.stderr, f'{result}')
+    for n in c.names:
+        check(wait_verdict(c, n, message)['level'] != 'healthy', f'{c.status(n)}')
+    check(c.cli(standby, 'fence', 'status', check=False).returncode == 1, 'fence status succeeds')
+    check(c.cli(standby, 'fence', 'off', owner, '--yes', check=False).returncode != 0,
+          'fence off succeeds')
+
+    c.bmc[standby].behave('lie')  # the standby must survive to draw the wrong conclusion
+    c.cut_interconnect()
+    failed_order(c, standby, owner)
+    not_taken_over(c, owner, 0.3)
+    check(not c.bmc[owner].orders(), 'a device that is not trusted was used')
+
+
+def test_swapped_bmcs(use_cluster):
+    """Both machines are named. Corrected settings are verified, and pass a power-cycle test."""
+    c = Identified()
+    c.devices = {'bmc-n1': c.ipmi('n2'), 'bmc-n2': c.ipmi('n1')}
+    use_cluster(c.up())
+    owner = c.wait_stable()
+    standby = other(c, owner)
+    for n in c.names:
+        wait_verdict(c, n, 'controls node n2, not node n1')
+        wait_verdict(c, n, 'controls node n1, not node n2')
+    result = c.cli(owner, 'fence', 'test', standby, '--power-cycle', '--yes', check=False)
+    check(result.returncode != 0 and 'not verified' in result.stderr, f'{result}')
+
+    c.devices = {f'bmc-{n}': c.ipmi(n) for n in c.names}
+    apply(c)
+    for n in c.names:
+        wait_verification(c, n, 'identified')
+    result = c.cli(standby, 'fence', 'test', owner, '--power-cycle', '--yes', check=False)
+    check(result.returncode != 0 and 'runs group web' in result.stderr, f'{result}')
+    check(not any(bmc.orders() for bmc in c.bmc.values()), 'a refused test has switched a node')
+    c.cli(owner, 'fence', 'test', standby, '--power-cycle', '--yes')
+    check(c.offs(standby) and not c.offs(owner), f'{c.power_log("n1")}, {c.power_log("n2")}')
+    wait_verification(c, standby, 'power-cycled')
+    check(c.wait_stable() == owner, 'the group has moved')
+
+
+@pytest.mark.slow
+def test_swapped_outlets_and_cold_start(use_cluster):
+    """Only the power-cycle test finds swapped outlets. What is known survives a cold start."""
+    c = Powered(nodes=3, extra='startup_wait = "1s";')
+    c.devices['pdu'] = c.strip()
+    c.levels.update(n2=[['pdu:4,5'], ['bmc-n2']], n3=[['pdu:2,3'], ['bmc-n3']])
+    use_cluster(c.up())
+    check(c.wait_stable() == 'n1', 'n1 should be the first owner')
+    wait_verification(c, 'n2', 'seen-on')
+    result = c.cli('n1', 'fence', 'test', 'n2', '--power-cycle', '--yes', check=False)
+    check(result.returncode == 1 and 'node n3 went away instead of node n2' in result.stderr,
+          f'{result}')
+    c.wait_stable()
+    for n in c.names:
+        wait_verdict(c, n, 'power-cycle test')
+    for n in ('n1', 'n3'):
+        c.wait(f'{n} to save the failed test and both BMCs', lambda n=n: is_saved(c, n))
+
+    for n in c.names:
+        c.freeze(n)  # or the last ones would fence the first
+    for n in c.names:
+        c.crash(n)
+    for n in ('n1', 'n3'):
+        c.come_up_now(n)
+    c.wait_owner(['n1', 'n3'])
+    check('power 0' in c.bmc['n2'].orders(), 'n2 was not fenced by its second level')
+    check(len(c.offs('n3')) == 1, f'the failed level was used again: {c.power_log("n3")}')

@@ -1,0 +1,249 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The pure parts of fence verification (docs/fencing.md, rules X16 to X20). */
+#include "agent/fence/ledger.h"
+#include "tests/unit/support.h"
+
+#define ON                                              \
+	{                                               \
+		FENCE_READ_ON, FENCE_MATCH_NOT_REPORTED \
+	}
+#define OFF                                              \
+	{                                                \
+		FENCE_READ_OFF, FENCE_MATCH_NOT_REPORTED \
+	}
+#define ON_AS(what)                               \
+	{                                         \
+		FENCE_READ_ON, FENCE_MATCH_##what \
+	}
+
+/* Adds one check, and returns the grade of the level. */
+#define check(evidence, alive, ...)                                                  \
+	(fence_evidence_add(evidence, (struct fence_reading[]){__VA_ARGS__}, alive), \
+	 fence_evidence_grade(evidence))
+
+/* ---- evidence ---- */
+
+TEST(on_counts_only_for_a_live_node)
+{
+	struct fence_evidence e = {.n_devices = 1};
+
+	assert_int_equal(check(&e, false, ON), FENCE_UNVERIFIED);
+	assert_int_equal(check(&e, false, ON_AS(YES)), FENCE_UNVERIFIED);
+	assert_int_equal(check(&e, true, ON), FENCE_SEEN_ON);
+	assert_int_equal(check(&e, true, ON_AS(YES)), FENCE_IDENTIFIED);
+	assert_int_equal(check(&e, false, OFF), FENCE_IDENTIFIED);
+	assert_int_equal(check(&e, true, OFF), FENCE_READS_OFF);
+	assert_int_equal(check(&e, false, ON), FENCE_READS_OFF);
+	assert_int_equal(check(&e, true, ON), FENCE_SEEN_ON);
+	assert_string_equal(fence_verification_to_string(FENCE_SEEN_ON), "seen-on");
+}
+
+TEST(two_power_supplies)
+{
+	struct fence_evidence e = {.n_devices = 2};
+
+	assert_int_equal(check(&e, true, ON, OFF), FENCE_READS_OFF); /* may be an unused outlet */
+	assert_int_equal(check(&e, true, OFF, ON), FENCE_SEEN_ON);
+	assert_int_equal(check(&e, true, ON, OFF), FENCE_SEEN_ON);
+	assert_int_equal(check(&e, true, OFF, OFF), FENCE_READS_OFF);
+	assert_int_equal(check(&e, true, ON, OFF), FENCE_READS_OFF);
+	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
+	assert_int_equal(check(&e, true, ON, OFF), FENCE_POWER_CYCLED);
+	assert_int_equal(check(&e, true, OFF, OFF), FENCE_READS_OFF);
+	assert_false(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED)); /* a peer's old news */
+	assert_int_equal(check(&e, true, ON, OFF), FENCE_READS_OFF);
+}
+
+TEST(wrong_identity)
+{
+	struct fence_evidence e = {.n_devices = 1};
+
+	assert_int_equal(check(&e, true, ON), FENCE_SEEN_ON);
+	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
+	assert_int_equal(check(&e, false, ON_AS(NO)), FENCE_WRONG_MACHINE);
+	assert_int_equal(check(&e, true, ON), FENCE_WRONG_MACHINE);
+	assert_int_equal(check(&e, false, ON_AS(YES)), FENCE_UNVERIFIED);
+}
+
+TEST(failed_test)
+{
+	struct fence_evidence e = {.n_devices = 1};
+
+	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
+	assert_int_equal(fence_evidence_grade(&e), FENCE_UNVERIFIED); /* not yet read from here */
+	assert_true(fence_evidence_add_test(&e, 1, FENCE_TEST_NOT_PASSED));
+	assert_false(fence_evidence_add_test(&e, 1, FENCE_TEST_PASSED));
+	assert_int_equal(check(&e, true, ON_AS(YES)), FENCE_TEST_FAILED);
+	assert_true(fence_evidence_add_test(&e, 2, FENCE_TEST_PASSED));
+	assert_int_equal(fence_evidence_grade(&e), FENCE_POWER_CYCLED);
+}
+
+TEST(script)
+{
+	struct fence_evidence e = {.n_devices = 1};
+
+	assert_int_equal(check(&e, false, {FENCE_READ_UNKNOWN}), FENCE_UNVERIFIED);
+	assert_int_equal(check(&e, true, {FENCE_READ_UNKNOWN}), FENCE_SCRIPT_ANSWERED);
+}
+
+/* ---- identities ---- */
+
+#define UUID0 "00112233-4455-6677-8899-aabbccddeeff"
+#define UUID1 "a0a1a2a3-b0b1-c0c1-d0d1-e0e1e2e3e4e5"
+#define OTHER "5c5c0001-0002-0003-0004-000000000005"
+
+static struct fence_identity nodes[NODES_MAX];
+static uint8_t controls;
+
+/* Of a device of node 0. */
+static enum fence_match match(const char *uuid, const char *serial)
+{
+	struct fence_identity device = fence_identity_parse(uuid, serial, "");
+
+	return fence_identity_match(&device, nodes, 0, &controls);
+}
+
+TEST(byte_orders)
+{
+	static const char *const same[] = {
+		UUID0,
+		"{00112233-4455-6677-8899-AABBCCDDEEFF}",
+		"33221100554477668899aabbccddeeff",
+		"ffeeddccbbaa99887766554433221100",
+		"ffeeddccbbaa99886677445500112233",
+	};
+
+	nodes[0] = fence_identity_parse(UUID0, "S-0", "B-0");
+	nodes[1] = fence_identity_parse(UUID1, "S-1", "B-1");
+	EACH (uuid, same)
+		assert_int_equal(match(*uuid, ""), FENCE_MATCH_YES);
+	assert_int_equal(match("a3a2a1a0b1b0c1c0d0d1e0e1e2e3e4e5", "S-0"), FENCE_MATCH_NO);
+	assert_int_equal(controls, 1);
+	assert_int_equal(match(OTHER, "S-0"), FENCE_MATCH_NO);
+	assert_int_equal(controls, NODE_NONE);
+}
+
+TEST(serial_numbers)
+{
+	nodes[0] = fence_identity_parse("", "S-0", "B-0");
+	nodes[1] = fence_identity_parse("", "S-1", "B-1");
+	assert_int_equal(match(OTHER, " s0 "), FENCE_MATCH_YES);
+	assert_int_equal(match("", "B-0"), FENCE_MATCH_YES);
+	assert_int_equal(match("", "S-1"), FENCE_MATCH_NO);
+	assert_int_equal(controls, 1);
+	assert_int_equal(match("", "S-7"), FENCE_MATCH_NO);
+	assert_int_equal(match(OTHER, ""), FENCE_MATCH_UNKNOWN);
+}
+
+TEST(placeholders)
+{
+	static const char *const none[][2] = {
+		{"", ""},
+		{"00000000-0000-0000-0000-000000000000", "To Be Filled By O.E.M."},
+		{"ffffffffffffffffffffffffffffffff", "Default string"},
+		{"00020003000400050006000700080009", "0123456789"},
+		{"0011", "0000000"},
+		{UUID0 "00", "Not Specified"},
+	};
+
+	nodes[0] = fence_identity_parse(UUID0, "S-0", "");
+	EACH (row, none)
+		assert_int_equal(match((*row)[0], (*row)[1]), FENCE_MATCH_NOT_REPORTED);
+}
+
+/* Containers and cloned virtual machines. */
+TEST(shared_or_missing_identity)
+{
+	nodes[0] = nodes[1] = fence_identity_parse(UUID0, "S-0", "");
+	assert_int_equal(match(UUID0, "S-0"), FENCE_MATCH_UNKNOWN);
+	assert_int_equal(match(OTHER, "S-7"), FENCE_MATCH_UNKNOWN);
+	nodes[0] = (struct fence_identity){0}; /* an older version */
+	assert_int_equal(match(OTHER, ""), FENCE_MATCH_UNKNOWN);
+	assert_int_equal(match(UUID0, ""), FENCE_MATCH_NO);
+}
+
+TEST(dmi, scratch_new, scratch_remove)
+{
+	struct fence_identity own = fence_identity_read(scratch);
+
+	assert_false(fence_identity_is_known(&own));
+	scratch_write("product_uuid", UUID0 "\n", 0400);
+	scratch_write("board_serial", "B-0\n", 0400);
+	nodes[0] = fence_identity_read(scratch);
+	nodes[1] = (struct fence_identity){0};
+	assert_int_equal(match(UUID0, ""), FENCE_MATCH_YES);
+	assert_int_equal(match("", "B-0"), FENCE_MATCH_YES);
+}
+
+/* ---- what is stored and sent ---- */
+
+TEST(fingerprint)
+{
+	static struct config config = {.n_nodes = 2, .nodes = {{.name = "n1"}, {.name = "n2"}}};
+	struct fence_device_config *device = &config.fencing.devices[0];
+	char *parameters[] = {text_of("ip=a"), text_of("username=b"), NULL};
+	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
+	uint64_t first;
+
+	*device = (struct fence_device_config){.agent = text_of("/x/fence_x"),
+					       .parameters = parameters};
+	config.nodes[0].fence[0].n_devices = config.nodes[1].fence[0].n_devices = 1;
+	first = fence_level_fingerprint(&config, 0, 0);
+	assert_int_not_equal(fence_level_fingerprint(&config, 1, 0), first);
+	device->timeout_us++;
+	parameters[0] = text_of("username=b");
+	parameters[1] = text_of("ip=a");
+	assert_int_equal(fence_level_fingerprint(&config, 0, 0), first);
+	config.nodes[0].fence[0].devices[0].plug = text_of("1,2,1");
+	assert_int_not_equal(fence_level_fingerprint(&config, 0, 0), first);
+	assert_int_equal(config_fence_outlets(&config, &config.nodes[0].fence[0], outlets), 2);
+	config.nodes[0].fence[0].devices[0].plug = NULL;
+	parameters[1] = text_of("ip=c");
+	assert_int_not_equal(fence_level_fingerprint(&config, 0, 0), first);
+	assert_string_equal(config_fence_parameter(device, "ip"), "c");
+	assert_true(config_fence_agent_is(device, "fence_x"));
+}
+
+TEST(ledger)
+{
+	static struct fence_ledger ledger = {.n_nodes = NODES_MAX, .n_levels = FENCE_LEDGER_LEVELS};
+	static struct fence_ledger back;
+	static char text[FENCE_LEDGER_SIZE];
+
+	ledger.nodes[3].identity = fence_identity_parse(UUID0, "S-0", "");
+	for (size_t i = 0; i < COUNT(ledger.levels); i++) {
+		ledger.levels[i].fingerprint = i;
+		ledger.levels[i].evidence.n_devices = FENCE_LEVEL_DEVICES_MAX;
+		ledger.levels[i].evidence.device[7] = FENCE_SEEN_ON;
+	}
+	fence_ledger_format(&ledger, text);
+	assert_int_equal(fence_ledger_parse(text, strlen(text), &back), 0);
+	assert_memory_equal(back.nodes, ledger.nodes, sizeof back.nodes);
+	assert_int_equal(back.levels[255].fingerprint, 255);
+	assert_int_equal(back.levels[255].evidence.device[7], FENCE_SEEN_ON);
+	assert_int_equal(fence_ledger_parse(text, strlen(text) - 2, &back), -EBADMSG);
+	text[100] ^= 1;
+	assert_int_equal(fence_ledger_parse(text, strlen(text), &back), -EBADMSG);
+	assert_int_equal(back.n_levels, 0);
+}
+
+TEST(report)
+{
+	struct fence_report report = {.n_nodes = NODES_MAX, .n_tests = FENCE_REPORT_TESTS}, back;
+	uint8_t data[FENCE_REPORT_SIZE];
+	size_t n = fence_report_encode(&report, data);
+	uint64_t first = report.digest;
+
+	report.acknowledges = 7;
+	assert_int_equal(fence_report_encode(&report, data), n);
+	assert_int_equal(report.digest, first);
+	report.findings[1] = (struct fence_finding){FENCE_WRONG_MACHINE, FENCE_WRONG_MACHINE, 2};
+	(void)fence_report_encode(&report, data);
+	assert_int_equal(fence_report_decode(data, n, &back), 0);
+	assert_true(back.digest == report.digest && back.digest != first && back.acknowledges == 7);
+	assert_int_equal(back.findings[1].controls, 2);
+	assert_int_equal(fence_report_decode(data, n - 1, &back), -EBADMSG);
+	report.findings[1].controls = NODES_MAX;
+	(void)fence_report_encode(&report, data);
+	assert_int_equal(fence_report_decode(data, n, &back), -EBADMSG);
+}
