@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Two halves (docs/fencing.md, X3, X4, X7 to X9, L9, X11) of one node each, for spin: takeover =
+ * Two halves (docs/fencing.md, X3, X4, X7 to X9, L9, X11, X16) of one node each, for spin: takeover =
  * "fence", one group, one row of commands. README.md says what is modelled, the bounds, and what
  * is not.
  *
@@ -66,6 +66,12 @@ byte order[2];
 #define ORDERED	 1
 #define DONE	 2 /* the other has been switched off; not yet confirmed */
 byte order_life[2]; /* that a confirmation is for */
+
+/*
+ * LYING: the device with which i fences the other may be connected to nothing. It then reads "off"
+ * at all times. `verified` is on i's disk. A change of settings, once, makes it so.
+ */
+bit lies[2], verified[2], changed;
 
 byte commands, must; /* written; the newest that was answered "accepted" */
 
@@ -253,8 +259,31 @@ inline order_off(i)
 
 inline carry_out(i)
 {
-	switch_off(OTHER(i));
+	if
+	:: !lies[i] -> switch_off(OTHER(i))
+	:: else
+	fi;
 	order[i] = DONE
+}
+
+#if defined(LYING) && !defined(MUTANT_UNVERIFIED)
+#define TRUSTS(i) verified[i]
+#else
+#define TRUSTS(i) true
+#endif
+#ifdef MUTANT_ANSWER_VERIFIES
+#define READS_ON(i) true
+#else
+#define READS_ON(i) (!lies[i])
+#endif
+
+/* X20 */
+inline change_settings(i)
+{
+	changed = 1; lies[i] = 1;
+#ifndef MUTANT_VERIFICATION_KEPT
+	verified[i] = 0
+#endif
 }
 
 inline is_off(i, n)
@@ -338,7 +367,8 @@ inline command(i)
 	:: d_step { up[i] && group[i] != OFF -> group[i] = OFF; SAY("%d stops (%d)\n", i, 0) } \
 	:: d_step { WRITES(i) && row[i] < promised[i] && commands < COMMANDS -> command(i);    \
 		SAY("%d writes command %d\n", i, value[i]) }                                   \
-	:: d_step { IS_ACTIVE(i) && WITH_TO_FENCE(i) && !waived[i] && order[i] == 0 ->         \
+	:: d_step { IS_ACTIVE(i) && WITH_TO_FENCE(i) && TRUSTS(i) && !waived[i] &&            \
+		order[i] == 0 ->                                                               \
 		order_off(i); SAY("%d orders life %d off\n", i, order_life[i]) }               \
 	:: d_step { order[i] == ORDERED -> carry_out(i);                                       \
 		SAY("%d is switched off (%d)\n", OTHER(i), order[i]) }                         \
@@ -352,6 +382,11 @@ inline command(i)
 	:: d_step { !up[i] && life[i] < LIVES(i) -> begin(i); SAY("%d boots, life %d\n", i, life[i]) } \
 	:: d_step { up[i] && life[i] < LIVES(i) -> begin(i);                                      \
 		SAY("the agent of %d is restarted, life %d\n", i, life[i]) }
+#define VERIFIES(i)                                                                            \
+	:: d_step { IS_ACTIVE(i) && up[OTHER(i)] && !verified[i] && READS_ON(i) ->             \
+		verified[i] = 1; SAY("%d verifies its device (%d)\n", i, lies[i]) }            \
+	:: d_step { !changed && order[i] == 0 -> change_settings(i);                           \
+		SAY("the device of %d has wrong settings (%d)\n", i, lies[i]) }
 #define LEAVES(i)                                                                              \
 	:: d_step { IS_ACTIVE(i) && group[i] == OFF -> forget(i); stopped[i] = 1;              \
 		SAY("%d has left in life %d\n", i, life[i]) }
@@ -383,6 +418,9 @@ active proctype halves()
 	NODE(0) NODE(1)
 #ifdef LEAVE
 	LEAVES(0) LEAVES(1)
+#endif
+#ifdef LYING
+	VERIFIES(0) VERIFIES(1)
 #endif
 #ifdef PERSON
 	CONFIRMS(0) CONFIRMS(1)

@@ -32,6 +32,20 @@ static uint8_t all_devices(const struct sim_level *l)
 	return (uint8_t)((1U << l->n_devices) - 1);
 }
 
+static bool level_lies(const struct sim_level *l)
+{
+	for (unsigned int d = 0; d < l->n_devices; d++)
+		if (l->device[d].lie != LIE_NONE)
+			return true;
+	return false;
+}
+
+static bool is_trusted(const struct world *w, unsigned int by, unsigned int target, unsigned int l)
+{
+	return !w->s->lying ||
+	       fence_is_trusted(fence_evidence_grade(&w->fencing.evidence[by][target][l]));
+}
+
 static bool is_reached(const struct world *w, unsigned int target, unsigned int from,
 		       const struct sim_device *d)
 {
@@ -150,7 +164,18 @@ static void look(struct world *w, struct node *n, uint8_t target)
 	if (!n->config.fence_reboot)
 		world_violate(w, "X15", "n%u looks at n%u", n->id, target);
 	core_peer_info(n->core, target, (ha_time){node_local(n, w->now)}, &info);
-	if (!reads_off(w, n, &w->node[target]))
+	if (w->s->level[target][0].n_devices == 1 &&
+	    w->s->level[target][0].device[0].lie == LIE_READS_OFF) {
+		/* The daemon would not pass this on. The core must not depend on that. */
+		world_push(w, w->now,
+			   (struct happening_entry){.type = HAPPENS_FENCED,
+						    .node = n->id,
+						    .a = target,
+						    .b = info.incarnation,
+						    .link = 1});
+		return;
+	}
+	if (!is_trusted(w, n->id, target, 0) || !reads_off(w, n, &w->node[target]))
 		return;
 	w->counts.roused++;
 	world_push(
@@ -238,7 +263,7 @@ static void switched_off(struct world *w, const struct fence_order_slot *o)
 	struct node *victim = &w->node[o->target], *by = &w->node[o->by];
 	uint64_t t = w->s->config.timeout_us;
 
-	if (!victim->up)
+	if (!victim->up || level_lies(level_of(w, o)))
 		return;
 	trace(w, o->target, "power   cut by n%u's order %u", o->by, o->operation);
 	w->lost &= ~node_bit(o->target);
@@ -307,7 +332,7 @@ static uint8_t answer(struct world *w, const struct node *n, const struct fence_
 		return o->cancelled ? RESOURCE_RESULT_FAILED : o->result;
 	if (!reads_as_ordered(w, o) || (o->cancelled && rng_chance(&rng, 500)))
 		return RESOURCE_RESULT_FAILED;
-	if (o->order == FENCE_ORDER_ON)
+	if (o->order == FENCE_ORDER_ON || level_lies(level_of(w, o)))
 		return RESOURCE_RESULT_OK;
 	if (w->node[o->target].up)
 		world_violate(w, "world", "n%u reads n%u off, which runs", n->id, o->target);
@@ -353,6 +378,42 @@ static bool answers_checks(const struct world *w, unsigned int target, unsigned 
 	return kind != DEVICE_FAILS && kind != DEVICE_SLOW && is_reached(w, target, from, d);
 }
 
+static struct fence_reading reading_of(const struct world *w, unsigned int target, unsigned int l,
+				       unsigned int d)
+{
+	uint8_t lie = w->s->level[target][l].device[d].lie;
+	bool off = lie == LIE_READS_OFF || (w->fencing.off[target][l] & 1U << d) ||
+		   (lie == LIE_NONE && !w->node[target].up);
+
+	return (struct fence_reading){.power = off ? FENCE_READ_OFF : FENCE_READ_ON,
+				      .match = lie == LIE_OTHER_MACHINE ? FENCE_MATCH_NO
+									: FENCE_MATCH_NOT_REPORTED};
+}
+
+/* Rules X16 to X18, as the daemon applies them. Returns the unverified levels. */
+static uint8_t verify(struct world *w, const struct node *n, uint8_t target)
+{
+	bool alive = w->node[target].up && fence_hears(w, n, target);
+	unsigned int unverified = 0;
+
+	for (unsigned int l = 0; l < w->s->config.nodes[target].n_fence_levels; l++) {
+		struct fence_evidence *evidence = &w->fencing.evidence[n->id][target][l];
+		const struct sim_level *level = &w->s->level[target][l];
+		struct fence_reading readings[LEVEL_DEVICES];
+		bool all = true;
+
+		for (unsigned int d = 0; d < level->n_devices; d++) {
+			all = all && answers_checks(w, target, n->id, &level->device[d]);
+			readings[d] = reading_of(w, target, l, d);
+		}
+		evidence->n_devices = (uint8_t)level->n_devices;
+		if (all)
+			fence_evidence_add(evidence, readings, alive);
+		unverified |= (unsigned int)!is_trusted(w, n->id, target, l) << l;
+	}
+	return (uint8_t)unverified;
+}
+
 static enum fence_check check_of(const struct world *w, unsigned int target, unsigned int from)
 {
 	unsigned int n_levels = w->s->config.nodes[target].n_fence_levels, good = 0;
@@ -360,7 +421,7 @@ static enum fence_check check_of(const struct world *w, unsigned int target, uns
 
 	for (unsigned int l = 0; l < n_levels; l++) {
 		const struct sim_level *level = &w->s->level[target][l];
-		bool all = true;
+		bool all = is_trusted(w, from, target, l);
 
 		for (unsigned int d = 0; d < level->n_devices; d++)
 			all = all && answers_checks(w, target, from, &level->device[d]);
@@ -396,8 +457,11 @@ void fence_check(struct world *w, struct node *n)
 		if (target == n->id || !n->core || node_stalled(n))
 			continue;
 		event.fence_check.target = target;
+		if (w->s->lying)
+			event.fence_check.unverified = verify(w, n, target);
 		event.fence_check.check = check_of(w, target, n->id);
-		if (event.fence_check.check == n->fencer.check[target])
+		/* A resumed or reconfigured core has forgotten which levels are verified. */
+		if (event.fence_check.check == n->fencer.check[target] && !w->s->lying)
 			continue;
 		n->fencer.check[target] = event.fence_check.check;
 		node_event(w, n, &event);
@@ -445,6 +509,8 @@ bool fence_works(const struct world *w, unsigned int target)
 
 		for (unsigned int d = 0; d < level->n_devices; d++)
 			all = all && device_works(w, target, &level->device[d]);
+		for (unsigned int by = 0; by < w->n_nodes; by++)
+			all = all && (by == target || is_trusted(w, by, target, l));
 		any = any || all;
 	}
 	return any;
@@ -464,5 +530,6 @@ uint64_t fence_bound(const struct schedule *s)
 		longest = one > longest ? one : longest;
 	}
 	/* one that fails, its back-off, one that ends well; then it boots and comes back */
-	return 2 * longest + 10 * c->fence_retry_wait_us + 8 * c->timeout_us;
+	return 2 * longest + 10 * c->fence_retry_wait_us + 8 * c->timeout_us +
+	       (s->lying ? 2 * s->check_us : 0);
 }

@@ -5,6 +5,7 @@
 /* The devices that switch simulated machines off, and what is known of their work for certain. */
 
 #include "include/core.h"
+#include "include/fence_evidence.h"
 #include "tests/sim/schedule.h"
 
 #define FENCE_SLOTS 64
@@ -40,6 +41,8 @@ struct fencing {
 	struct fence_order_slot slot[FENCE_SLOTS];
 	uint64_t number;
 	uint8_t off[FENCED_NODES][LEVELS_DRAWN]; /* bit: that device of it is off */
+	/* by checking node, target and level; it is on disk, so it survives restarts (X20) */
+	struct fence_evidence evidence[FENCED_NODES][FENCED_NODES][LEVELS_DRAWN];
 	/* ground truth: newest incarnations that ... */
 	uint64_t over[NODES_MAX]; /* were switched off or left, and somebody was told */
 	uint64_t held[NODES_MAX]; /* installed a view: may hold groups */

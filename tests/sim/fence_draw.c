@@ -5,6 +5,7 @@
 #include <string.h>
 
 #define FENCE_STREAM 7
+#define LIE_STREAM   4900
 #define STEPS_MAX    8
 
 enum actor { A, B, COORDINATOR, OWNER, ACTORS };
@@ -329,4 +330,28 @@ void fence_draw(struct schedule *s, bool only)
 		draw_pattern(s, N_PATTERNS, &rng);
 	if (only && rng_chance(&rng, 250))
 		draw_pattern(s, N_PATTERNS, &rng);
+}
+
+/* ---- devices that lie ---- */
+
+void fence_draw_lies(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, LIE_STREAM);
+
+	s->lying = true;
+	s->check_us = rng_range(&rng, s->config.timeout_us, 3 * s->config.timeout_us);
+	for (unsigned int i = 0; i < s->config.n_nodes; i++) {
+		struct core_node_config *c = &s->config.nodes[i];
+
+		c->unverified_levels = (uint8_t)((1U << c->n_fence_levels) - 1);
+		for (unsigned int l = 0; l < c->n_fence_levels; l++) {
+			struct sim_level *level = &s->level[i][l];
+			struct sim_device *d = &level->device[rng_below(&rng, level->n_devices)];
+
+			if (!rng_chance(&rng, 400))
+				continue;
+			d->kind = DEVICE_OK;
+			d->lie = rng_chance(&rng, 650) ? LIE_READS_OFF : LIE_OTHER_MACHINE;
+		}
+	}
 }

@@ -352,7 +352,7 @@ static bool is_fair(const struct world *w, const struct fault *f)
 {
 	const struct schedule *s = w->s;
 
-	if (!s->fencing || !s->config.fence_tie || s->swaps || !w->calm ||
+	if (!s->fencing || s->lying || !s->config.fence_tie || s->swaps || !w->calm ||
 	    f->type != FAULT_PARTITION || f->link != LINKS_MAX || !is_half(&w->node[0], f->mask) ||
 	    !any_wanted(w) || s->loss_permille || w->now < w->changing_until)
 		return false;

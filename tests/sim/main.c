@@ -26,6 +26,7 @@ static const char usage[] =
 	"  --kernel         only what the kernel path is about\n"
 	"  --no-kernel      nobody has the kernel path\n"
 	"  --fence          only clusters with devices to switch nodes off\n"
+	"  --lying          the same, and some devices are connected to something else\n"
 	"  --enabled        programs also run since the boot of each node, as systemd starts them\n"
 	"  --everywhere     programs run on all nodes, and are promoted where their group is\n"
 	"  --isolated       the kernel ends what programs do with the lease; no watchdog does\n"
@@ -105,6 +106,7 @@ enum {
 	OPTION_KERNEL,
 	OPTION_NO_KERNEL,
 	OPTION_FENCE,
+	OPTION_LYING,
 	OPTION_ENABLED,
 	OPTION_ISOLATED,
 	OPTION_EVERYWHERE,
@@ -136,6 +138,7 @@ static const struct option long_options[] = {
 	{"kernel", no_argument, NULL, OPTION_KERNEL},
 	{"no-kernel", no_argument, NULL, OPTION_NO_KERNEL},
 	{"fence", no_argument, NULL, OPTION_FENCE},
+	{"lying", no_argument, NULL, OPTION_LYING},
 	{"enabled", no_argument, NULL, OPTION_ENABLED},
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
 	{"everywhere", no_argument, NULL, OPTION_EVERYWHERE},
@@ -200,6 +203,9 @@ static int take_option(struct options *o, int option)
 		return 0;
 	case OPTION_NO_KERNEL:
 		o->schedule.no_kernel = true;
+		return 0;
+	case OPTION_LYING:
+		o->schedule.lying = o->schedule.fence = true;
 		return 0;
 	case OPTION_FENCE:
 		o->schedule.fence = true;

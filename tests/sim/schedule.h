@@ -134,8 +134,16 @@ const char *device_to_string(enum device_kind kind);
 #define LEVEL_DEVICES 2
 #define FENCED_NODES  8 /* larger clusters have no devices */
 
+/* How a device is connected to something other than its node (rules X16 to X18). */
+enum device_lie {
+	LIE_NONE,
+	LIE_READS_OFF,	   /* an unused outlet, or the BMC of a spare machine */
+	LIE_OTHER_MACHINE, /* a BMC that reads on, obeys, and reports another identity */
+};
+
 struct sim_device {
 	uint8_t kind; /* enum device_kind */
+	uint8_t lie;  /* enum device_lie; it never heals */
 	bool heals;
 	uint32_t acts_us;  /* from the order to its effect */
 	uint32_t reads_us; /* from there to the answer */
@@ -163,6 +171,7 @@ struct schedule {
 	bool isolated;		   /* the kernel ends what programs do with the lease (rule K18) */
 	bool everywhere;	   /* programs run on all nodes, and are promoted (rule G40) */
 	bool fencing;		   /* nodes have the devices of fence.c */
+	bool lying;		   /* some of them lie, and all begin unverified */
 	bool reach;		   /* of reach.c */
 	bool regroups;		   /* of regroup.c */
 	bool spare;		   /* the last node is brought in later */
@@ -213,6 +222,7 @@ struct schedule_options {
 	bool lull;	   /* agents sleep while nothing happens: stall.c */
 	bool regroups;	   /* votes and nodes change: regroup.c */
 	bool fence;	   /* only clusters with devices, and what these are about */
+	bool lying;	   /* with `fence`: some devices lie */
 	bool volumes;	   /* replicated volumes: volume_draw.c */
 	bool sites;	   /* two clusters of three nodes, one active: sites.c */
 };
@@ -234,6 +244,8 @@ void replace_draw(struct schedule *s);
 /* kill.c: agents that are killed, and go on. */
 void kill_draw(struct schedule *s);
 /* fence_draw.c: devices, and what they are needed for. */
+/* Makes some of the devices lie, and all of them unverified. */
+void fence_draw_lies(struct schedule *s);
 void fence_draw(struct schedule *s, bool only);
 /* One of its patterns, behind all other faults: halves, and what they accept alone. */
 void fence_draw_pattern(struct schedule *s, struct rng *rng);

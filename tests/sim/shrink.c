@@ -152,13 +152,21 @@ char *options_format(const struct schedule_options *options, char *buf, size_t s
 		const char *name;
 		bool set;
 	} flags[] = {
-		{"kernel", options->kernel},	 {"no-kernel", options->no_kernel},
-		{"fence", options->fence},	 {"enabled", options->enabled},
-		{"isolated", options->isolated}, {"reach", options->reach},
-		{"lull", options->lull},	 {"everywhere", options->everywhere},
-		{"cuts", options->cuts},	 {"two", options->two},
-		{"disk", options->disk},	 {"volumes", options->volumes},
-		{"regroup", options->regroups},	 {"sites", options->sites},
+		{"kernel", options->kernel},
+		{"no-kernel", options->no_kernel},
+		{"fence", options->fence},
+		{"lying", options->lying},
+		{"enabled", options->enabled},
+		{"isolated", options->isolated},
+		{"reach", options->reach},
+		{"lull", options->lull},
+		{"everywhere", options->everywhere},
+		{"cuts", options->cuts},
+		{"two", options->two},
+		{"disk", options->disk},
+		{"volumes", options->volumes},
+		{"regroup", options->regroups},
+		{"sites", options->sites},
 		{"calm", options->calm},
 	};
 	size_t n = (size_t)snprintf(buf, size, "--seed %llu", (unsigned long long)options->seed);
