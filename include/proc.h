@@ -218,12 +218,14 @@ bool proc_users_press(struct proc_users *users);
 
 /*
  * The cgroup of a systemd unit. `path` is relative to the root of the hierarchy, as in
- * "/system.slice/nginx.service". Both functions include the cgroups below it, and treat a cgroup
+ * "/system.slice/nginx.service". These functions include the cgroups below it, and treat a cgroup
  * that does not exist, or that contains the caller, as empty.
  */
 #define PROC_NAME_SIZE 40
 /* Whether a process is in the cgroup; `ret_process` then names one, as in "nginx (PID 812)". */
 bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE]);
+/* Whether a process is in the cgroup that does not descend from a `tracked` program. */
+bool proc_cgroup_has_untracked(const char *path);
 /* Sends SIGTERM, and SIGKILL after `grace_us`. Waits for up to PROC_KILL_GRACE_US after that. */
 void proc_cgroup_terminate(const char *path, uint64_t grace_us);
 

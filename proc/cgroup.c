@@ -304,7 +304,7 @@ unsigned int cgroup_signal(int home, const char *name, int number)
 
 	if (!processes)
 		return 0;
-	while (fscanf(processes, "%d", &pid) == 1)		   /* NOLINT(cert-err34-c) */
+	while (fscanf(processes, "%d", &pid) == 1)		  /* NOLINT(cert-err34-c) */
 		n += pid > 0 && signal_member(name, pid, number); /* 0: of another pid namespace */
 	(void)fclose(processes);
 	return n;
@@ -361,9 +361,14 @@ static bool contains_self(const char *path)
 	       (strncmp(own, path, n) == 0 && (own[n] == '/' || own[n] == '\0'));
 }
 
+int cgroup_open_foreign(const char *path)
+{
+	return contains_self(path) ? -EINVAL : open_path(path);
+}
+
 bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAME_SIZE])
 {
-	_cleanup_close_ int cgroup = contains_self(path) ? -EINVAL : open_path(path);
+	_cleanup_close_ int cgroup = cgroup_open_foreign(path);
 	_cleanup_close_ int events = cgroup < 0 ? cgroup : cgroup_events(cgroup, ".");
 	char file[32], name[16] = "a process";
 	pid_t first = 0;
@@ -379,7 +384,7 @@ bool proc_cgroup_is_populated(const char *path, char ret_process[static PROC_NAM
 
 void proc_cgroup_terminate(const char *path, uint64_t grace_us)
 {
-	_cleanup_close_ int cgroup = contains_self(path) ? -EINVAL : open_path(path);
+	_cleanup_close_ int cgroup = cgroup_open_foreign(path);
 	_cleanup_close_ int events = cgroup < 0 ? cgroup : cgroup_events(cgroup, ".");
 
 	if (events < 0)

@@ -36,6 +36,8 @@ unsigned int cgroup_processes(int home, const char *name, pid_t *ret, unsigned i
 /* Calls `visit` for each process in the cgroup and in the cgroups below it. */
 void cgroup_each_process(int home, const char *name, void (*visit)(pid_t pid, void *userdata),
 			 void *userdata);
+/* Opens a cgroup by its path, as for proc_cgroup_is_populated(). -errno. */
+_must_check_ int cgroup_open_foreign(const char *path);
 /* Moves a process into the cgroup. Returns false if the kernel refuses. */
 bool cgroup_move(int home, const char *name, pid_t pid);
 /* The cgroup of a process, as /proc shows it. Returns false if the process is gone. */

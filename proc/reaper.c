@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 
 #define EXIT_NOT_RUN   127
+#define ANCESTORS_MAX  1000
 #define RECLAIM_ROUNDS 4 /* a process may fork while it is being moved */
 
 /* ---- the proxy and the reaper ---- */
@@ -306,4 +307,24 @@ unsigned int reaper_reclaim(int home, const char *name, int signal)
 	if (census.owned == 0 && census.shared > 0)
 		cgroup_kill(home, name); /* the reapers would wait for the shared helpers */
 	return census.owned;
+}
+
+static void find_untracked(pid_t pid, void *found)
+{
+	struct task task;
+
+	for (int depth = 0; depth < ANCESTORS_MAX && pid > 1; depth++, pid = task.parent)
+		if (!read_task(pid, &task) || task.reaper)
+			return;
+	*(bool *)found = true;
+}
+
+bool proc_cgroup_has_untracked(const char *path)
+{
+	_cleanup_close_ int cgroup = cgroup_open_foreign(path);
+	bool found = false;
+
+	if (cgroup >= 0)
+		cgroup_each_process(cgroup, ".", find_untracked, &found);
+	return found;
 }

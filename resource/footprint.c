@@ -8,6 +8,7 @@
 
 #include "include/net.h"
 #include "include/proc.h"
+#include "resource/env.h"
 #include "resource/held.h"
 #include "util/clock.h"
 #include "util/file.h"
@@ -24,6 +25,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <systemd/sd-login.h>
 
 #define RECORD_PREFIX "footprint-" /* in the run directory, before the name of the resource */
 #define TEXT_MAX      ((size_t)64 << 20)
@@ -36,7 +38,7 @@
 #define report(format, ...) \
 	((void)dprintf(STDERR_FILENO, FOOTPRINT_REASON format "\n", __VA_ARGS__))
 
-struct request {
+struct query {
 	const char *run_directory, *resource, *group;
 	char **options;
 };
@@ -44,11 +46,13 @@ struct request {
 struct items {
 	struct footprint_item *list;
 	size_t n;
-	char *text; /* the strings of the items point into these two */
+	char *text; /* the strings of the items point into these three */
 	struct net_local_address *addresses;
+	char **sessions;
 	/* of a record */
 	const char *group;
 	uint64_t pending_since_us; /* the start has not been evaluated yet; 0: it has */
+	bool stopped;		   /* the driver has reported the stop as done */
 };
 
 #define for_each_item(item, items)                        \
@@ -60,6 +64,7 @@ static void items_done(const struct items *items)
 	free(items->list);
 	free(items->text);
 	free(items->addresses);
+	(void)exec_env_free(items->sessions);
 }
 
 static int items_add(struct items *items, const struct footprint_item *item)
@@ -74,9 +79,9 @@ static int items_add(struct items *items, const struct footprint_item *item)
 }
 
 /* The value of NAME=VALUE, where `name` includes the equals sign; "" if there is none. */
-static const char *option(const struct request *request, const char *name)
+static const char *option(const struct query *query, const char *name)
 {
-	for (char **at = request->options; *at; at++)
+	for (char **at = query->options; *at; at++)
 		if (strncmp(*at, name, strlen(name)) == 0)
 			return *at + strlen(name);
 	return "";
@@ -154,6 +159,34 @@ bool footprint_parse_mount(char *line, struct footprint_item *ret)
 	return true;
 }
 
+/* The reaper follows a script into such a session, but nothing follows a unit there. */
+static int read_sessions(struct items *ret)
+{
+	struct env_builder cgroups = env_begin(NULL);
+	char **ids = NULL;
+	int n = sd_get_sessions(&ids), r = 0;
+
+	for (int i = 0; i < n; i++) {
+		_cleanup_free_ char *service = NULL;
+		uid_t user;
+
+		if (sd_session_get_service(ids[i], &service) >= 0 &&
+		    sd_session_get_uid(ids[i], &user) >= 0 &&
+		    (strcmp(service, "su") == 0 || strcmp(service, "su-l") == 0 ||
+		     strncmp(service, "runuser", 7) == 0))
+			env_add(&cgroups, "/user.slice/user-%u.slice/session-%s.scope",
+				(unsigned int)user, ids[i]);
+	}
+	(void)exec_env_free(ids);
+	ret->sessions = env_end(&cgroups);
+	for (char **at = ret->sessions; r >= 0 && at && *at; at++)
+		if (proc_cgroup_has_untracked(*at))
+			r = items_add(ret, &(struct footprint_item){.kind = FOOTPRINT_SESSION,
+								    .name = *at,
+								    .source = "-"});
+	return ret->sessions ? r : -ENOMEM;
+}
+
 static int read_kernel(struct items *ret)
 {
 	struct footprint_item item;
@@ -177,7 +210,9 @@ static int read_kernel(struct items *ret)
 		if (!address->floating) /* it belongs to a resource of type fip */
 			r = items_add(ret, &item);
 	}
-	return n < 0 ? n : r;
+	if (n < 0)
+		return n;
+	return r < 0 ? r : read_sessions(ret);
 }
 
 /* The block device that `path` names; 0: none. */
@@ -249,20 +284,21 @@ bool footprint_parse_record(char *line, struct footprint_item *ret)
 	return true;
 }
 
-static const char *record_path(const struct request *request, const char *resource,
+static const char *record_path(const struct query *query, const char *resource,
 			       char ret[static PATH_MAX])
 {
-	(void)snprintf(ret, PATH_MAX, "%s/" RECORD_PREFIX "%s", request->run_directory, resource);
+	(void)snprintf(ret, PATH_MAX, "%s/" RECORD_PREFIX "%s", query->run_directory, resource);
 	return ret;
 }
 
-/* A missing record is an empty one. The first two lines are the group and pending_since_us. */
-static int load_record(const struct request *request, const char *resource, struct items *ret)
+/* A missing record is an empty one. The first two lines are the group and pending_since_us; a line
+ * "stopped" may follow. */
+static int load_record(const struct query *query, const char *resource, struct items *ret)
 {
 	char path[PATH_MAX], *rest, *line;
 	struct footprint_item item;
 	size_t size;
-	int r = file_load(record_path(request, resource, path), TEXT_MAX, &ret->text, &size, NULL);
+	int r = file_load(record_path(query, resource, path), TEXT_MAX, &ret->text, &size, NULL);
 
 	ret->group = "";
 	if (r < 0)
@@ -272,39 +308,41 @@ static int load_record(const struct request *request, const char *resource, stru
 	if (!rest || parse_u64(strsep(&rest, "\n"), 0, UINT64_MAX, &ret->pending_since_us) < 0)
 		ret->pending_since_us = 0;
 	while (r >= 0 && (line = strsep(&rest, "\n")))
-		if (footprint_parse_record(line, &item))
+		if (strcmp(line, "stopped") == 0)
+			ret->stopped = true;
+		else if (footprint_parse_record(line, &item))
 			r = items_add(ret, &item);
 	return r;
 }
 
-static int delete_record(const struct request *request)
+static int delete_record(const struct query *query)
 {
 	char path[PATH_MAX];
 
-	return unlink(record_path(request, request->resource, path)) < 0 && errno != ENOENT ? -errno
-											    : 0;
+	return unlink(record_path(query, query->resource, path)) < 0 && errno != ENOENT ? -errno
+											: 0;
 }
 
 /* Atomic, but not synchronous: a reboot removes what the record describes. */
-static int save_record(const struct request *request, const struct items *record)
+static int save_record(const struct query *query, const struct items *record)
 {
 	char path[PATH_MAX], temporary[PATH_MAX];
 	FILE *file;
 
 	if (record->n == 0)
-		return delete_record(request);
-	(void)snprintf(temporary, sizeof temporary, "%s/." RECORD_PREFIX "%s",
-		       request->run_directory, request->resource);
+		return delete_record(query);
+	(void)snprintf(temporary, sizeof temporary, "%s/." RECORD_PREFIX "%s", query->run_directory,
+		       query->resource);
 	file = fopen(temporary, "we");
 	if (!file)
 		return -errno;
-	(void)fprintf(file, "%s\n%" PRIu64 "\n", request->group, record->pending_since_us);
+	(void)fprintf(file, "%s\n%" PRIu64 "\n%s", query->group, record->pending_since_us,
+		      record->stopped ? "stopped\n" : "");
 	for_each_item (item, record)
 		(void)fprintf(file, "%d %d %d %" PRIu64 " %" PRIu64 " %" PRIu64 " %s %s\n",
 			      (int)item->kind, item->baseline, item->named, item->id, item->block,
 			      item->sequence, item->name, item->source);
-	if (fclose(file) != 0 ||
-	    rename(temporary, record_path(request, request->resource, path)) < 0)
+	if (fclose(file) != 0 || rename(temporary, record_path(query, query->resource, path)) < 0)
 		return -errno;
 	return 0;
 }
@@ -356,20 +394,20 @@ static bool has_relative(const struct items *record, const struct footprint_item
 	return false;
 }
 
-static bool is_in_configuration(const struct request *request, const struct footprint_item *item)
+static bool is_in_configuration(const struct query *query, const struct footprint_item *item)
 {
-	for (char **at = request->options; *at; at++)
+	for (char **at = query->options; *at; at++)
 		if (strncmp(*at, "word=", 5) == 0 && mentions(*at + 5, item))
 			return true;
 	return false;
 }
 
-static bool is_in_script(const struct request *request, const struct footprint_item *item)
+static bool is_in_script(const struct query *query, const struct footprint_item *item)
 {
 	_cleanup_free_ char *text = NULL;
 	size_t size;
 
-	return file_load(option(request, "script="), SCRIPT_MAX, &text, &size, NULL) >= 0 &&
+	return file_load(option(query, "script="), SCRIPT_MAX, &text, &size, NULL) >= 0 &&
 	       mentions(text, item);
 }
 
@@ -379,13 +417,15 @@ static bool is_in_script(const struct request *request, const struct footprint_i
  * was not mounted before, or an additional static address. The first address of an interface is
  * the node's own, or that of a bridge for containers.
  */
-static bool adopt(const struct request *request, const struct items *record,
+static bool adopt(const struct query *query, const struct items *record,
 		  struct footprint_item *item)
 {
+	if (item->kind == FOOTPRINT_SESSION)
+		return *option(query, "sessions=");
 	if (item->kind == FOOTPRINT_AUTOMOUNT ||
 	    (item->kind == FOOTPRINT_MOUNT && is_system_mount(record, item)))
 		return false;
-	item->named = is_in_configuration(request, item) || is_in_script(request, item);
+	item->named = is_in_configuration(query, item) || is_in_script(query, item);
 	if (item->kind == FOOTPRINT_ADDRESS)
 		return item->id != LOOPBACK &&
 		       (item->named || (item->candidate && strcmp(item->source, "-") != 0 &&
@@ -400,7 +440,7 @@ static bool adopt(const struct request *request, const struct items *record,
  * pending if the start fails or holdfastd dies. It expires, because changes long after the start
  * are more likely to be an administrator's. The strings of *ret belong to the arguments.
  */
-static int evaluate(const struct request *request, const struct items *record,
+static int evaluate(const struct query *query, const struct items *record,
 		    const struct items *kernel, struct items *ret)
 {
 	uint64_t window_us = 0;
@@ -410,13 +450,13 @@ static int evaluate(const struct request *request, const struct items *record,
 		if (r >= 0 && !item->baseline)
 			r = items_add(ret, item);
 	if (!record->pending_since_us ||
-	    parse_u64(option(request, "window="), 0, UINT64_MAX, &window_us) < 0 ||
+	    parse_u64(option(query, "window="), 0, UINT64_MAX, &window_us) < 0 ||
 	    ha_time_since(clock_boot(), (ha_time){record->pending_since_us}) > window_us)
 		return r;
 	for_each_item (item, kernel) {
 		struct footprint_item copy = *item;
 
-		if (r >= 0 && !find_same(record, item) && adopt(request, record, &copy))
+		if (r >= 0 && !find_same(record, item) && adopt(query, record, &copy))
 			r = items_add(ret, &copy);
 	}
 	return r;
@@ -424,41 +464,43 @@ static int evaluate(const struct request *request, const struct items *record,
 
 /* ---- what remains ---- */
 
-static bool is_declared_by_other(const struct request *request, const struct footprint_item *item)
+static bool is_declared_by_other(const struct query *query, const struct footprint_item *item)
 {
-	return mentions(option(request, "others="), item);
+	return mentions(option(query, "others="), item);
 }
 
-static bool has_better_claim(const struct request *request, const char *resource,
+static bool has_better_claim(const struct query *query, const char *resource,
 			     const struct footprint_item *item)
 {
 	_cleanup_(items_done) struct items record = {0};
 	const struct footprint_item *same;
 
-	if (load_record(request, resource, &record) < 0)
+	if (load_record(query, resource, &record) < 0)
 		return false;
 	same = find_same(&record, item);
 	if (!same)
 		return record.pending_since_us && !item->named; /* its start is still running */
+	if (record.stopped)
+		return same->named && !item->named;
 	return !same->baseline &&
-	       (same->named || !item->named || strcmp(record.group, request->group) == 0);
+	       (same->named || !item->named || strcmp(record.group, query->group) == 0);
 }
 
 /* Resources that start at the same time see each other's items. Such an item is checked when the
  * last of them stops, unless it can be told by its name whose it is. */
-static bool belongs_to_other(const struct request *request, const struct footprint_item *item)
+static bool belongs_to_other(const struct query *query, const struct footprint_item *item)
 {
-	_cleanup_close_ int held = held_open(request->run_directory);
-	bool found = is_declared_by_other(request, item);
-	DIR *directory = opendir(request->run_directory);
+	_cleanup_close_ int held = held_open(query->run_directory);
+	bool found = is_declared_by_other(query, item);
+	DIR *directory = opendir(query->run_directory);
 	const struct dirent *entry;
 
 	while (directory && held >= 0 && !found && (entry = readdir(directory))) {
 		const char *resource = entry->d_name + strlen(RECORD_PREFIX);
 
 		found = strncmp(entry->d_name, RECORD_PREFIX, strlen(RECORD_PREFIX)) == 0 &&
-			strcmp(resource, request->resource) != 0 &&
-			held_is_marked(held, resource) && has_better_claim(request, resource, item);
+			strcmp(resource, query->resource) != 0 && held_is_marked(held, resource) &&
+			has_better_claim(query, resource, item);
 	}
 	if (directory)
 		(void)closedir(directory);
@@ -467,16 +509,21 @@ static bool belongs_to_other(const struct request *request, const struct footpri
 
 static void describe(const struct footprint_item *item, char ret[static PROC_TEXT_SIZE])
 {
-	char source[PATH_MAX], point[PATH_MAX];
+	char source[PATH_MAX], point[PATH_MAX], process[PROC_NAME_SIZE] = "a process";
 
-	if (item->kind == FOOTPRINT_ADDRESS)
+	if (item->kind == FOOTPRINT_SESSION) {
+		(void)proc_cgroup_is_populated(item->name, process);
+		(void)snprintf(ret, PROC_TEXT_SIZE, "%s is running in %.40s", process,
+			       strrchr(item->name, '/') + 1);
+	} else if (item->kind == FOOTPRINT_ADDRESS) {
 		(void)snprintf(ret, PROC_TEXT_SIZE, "the node has the address %.45s", item->name);
-	else
+	} else {
 		(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is mounted on %.47s",
 			       unescape(item->source, source), unescape(item->name, point));
+	}
 }
 
-static bool recorded_item_remains(const struct request *request, const struct items *kernel,
+static bool recorded_item_remains(const struct query *query, const struct items *kernel,
 				  const struct footprint_item *item,
 				  char ret[static PROC_TEXT_SIZE])
 {
@@ -492,13 +539,13 @@ static bool recorded_item_remains(const struct request *request, const struct it
 		if (!(is_same(found, item) || elsewhere) ||
 		    (found->kind == FOOTPRINT_ADDRESS && found->id == LOOPBACK))
 			continue;
-		if (!belongs_to_other(request, is_same(found, item) ? item : found)) {
+		if (!belongs_to_other(query, is_same(found, item) ? item : found)) {
 			describe(found, ret);
 			return true;
 		}
 		shared = true;
 	}
-	if (shared || !same_device || !is_claimed(item) || belongs_to_other(request, item))
+	if (shared || !same_device || !is_claimed(item) || belongs_to_other(query, item))
 		return false;
 	(void)snprintf(ret, PROC_TEXT_SIZE, "%.32s is in use (lazy unmount, or another namespace)",
 		       unescape(item->source, source));
@@ -527,10 +574,10 @@ static uint64_t resolve_device(const char *spec)
 }
 
 /* A mount on `point` counts unless it is provably of another disk than the configured one. */
-static const struct footprint_item *find_mount(const struct request *request,
+static const struct footprint_item *find_mount(const struct query *query,
 					       const struct items *kernel, const char *point)
 {
-	uint64_t device = resolve_device(option(request, "device="));
+	uint64_t device = resolve_device(option(query, "device="));
 	char path[PATH_MAX];
 
 	for_each_item (item, kernel)
@@ -541,25 +588,25 @@ static const struct footprint_item *find_mount(const struct request *request,
 	return NULL;
 }
 
-static const struct footprint_item *find_declared_mount(const struct request *request,
+static const struct footprint_item *find_declared_mount(const struct query *query,
 							const struct items *kernel)
 {
-	const char *point = option(request, "mount=");
-	const struct footprint_item *found = *point ? find_mount(request, kernel, point) : NULL;
+	const char *point = option(query, "mount=");
+	const struct footprint_item *found = *point ? find_mount(query, kernel, point) : NULL;
 	char canonical[PATH_MAX];
 
 	/* The literal path comes first, because realpath() hangs on a dead network mount. */
 	if (found || !*point || !realpath(point, canonical))
 		return found;
-	return find_mount(request, kernel, canonical);
+	return find_mount(query, kernel, canonical);
 }
 
-static const struct footprint_item *find_declared_address(const struct request *request,
+static const struct footprint_item *find_declared_address(const struct query *query,
 							  const struct items *kernel)
 {
-	const char *given = option(request, "address=");
+	const char *given = option(query, "address=");
 	int family = strchr(given, ':') ? AF_INET6 : AF_INET;
-	bool on_loopback = strcmp(option(request, "nic="), "lo") == 0;
+	bool on_loopback = strcmp(option(query, "nic="), "lo") == 0;
 	char text[INET6_ADDRSTRLEN];
 	struct in6_addr address;
 
@@ -575,15 +622,15 @@ static const struct footprint_item *find_declared_address(const struct request *
 }
 
 /* Rule G33. */
-static bool declared_item_exists(const struct request *request, const struct items *kernel,
+static bool declared_item_exists(const struct query *query, const struct items *kernel,
 				 char ret[static PROC_TEXT_SIZE])
 {
-	const struct footprint_item *found = find_declared_mount(request, kernel);
-	const char *cgroup = option(request, "cgroup=");
+	const struct footprint_item *found = find_declared_mount(query, kernel);
+	const char *cgroup = option(query, "cgroup=");
 	char process[PROC_NAME_SIZE];
 
 	if (!found)
-		found = find_declared_address(request, kernel);
+		found = find_declared_address(query, kernel);
 	if (found)
 		describe(found, ret);
 	else if (*cgroup && proc_cgroup_is_populated(cgroup, process))
@@ -595,15 +642,15 @@ static bool declared_item_exists(const struct request *request, const struct ite
 
 /* ---- actions: 0, FOOTPRINT_PRESENT or -errno ---- */
 
-static int observe(const struct request *request, bool before)
+static int observe(const struct query *query, bool before)
 {
 	_cleanup_(items_done) struct items record = {0}, kernel = {0}, footprint = {0};
-	int r = load_record(request, request->resource, &record);
+	int r = load_record(query, query->resource, &record);
 
 	if (r >= 0)
 		r = read_kernel(&kernel);
 	if (r >= 0)
-		r = evaluate(request, &record, &kernel, &footprint);
+		r = evaluate(query, &record, &kernel, &footprint);
 	if (before) {
 		footprint.pending_since_us = clock_boot().us;
 		for_each_item (item, &kernel) {
@@ -611,10 +658,10 @@ static int observe(const struct request *request, bool before)
 			r = r < 0 ? r : items_add(&footprint, item);
 		}
 	}
-	return r < 0 ? r : save_record(request, &footprint);
+	return r < 0 ? r : save_record(query, &footprint);
 }
 
-static int check(const struct request *request, const struct items *footprint,
+static int check(const struct query *query, const struct items *footprint,
 		 char ret[static PROC_TEXT_SIZE])
 {
 	_cleanup_(items_done) struct items kernel = {0};
@@ -622,47 +669,50 @@ static int check(const struct request *request, const struct items *footprint,
 
 	if (r < 0)
 		return r;
-	if (declared_item_exists(request, &kernel, ret))
+	if (declared_item_exists(query, &kernel, ret))
 		return FOOTPRINT_PRESENT;
 	for_each_item (item, footprint)
-		if (recorded_item_remains(request, &kernel, item, ret))
+		if (recorded_item_remains(query, &kernel, item, ret))
 			return FOOTPRINT_PRESENT;
 	return 0;
 }
 
-static int verify(const struct request *request)
+static int verify(const struct query *query)
 {
 	_cleanup_(items_done) struct items record = {0}, kernel = {0}, footprint = {0};
 	char process[PROC_NAME_SIZE] = "", evidence[PROC_TEXT_SIZE];
-	const char *cgroup = option(request, "cgroup=");
-	int r = load_record(request, request->resource, &record);
+	const char *cgroup = option(query, "cgroup=");
+	int r = load_record(query, query->resource, &record);
 
 	if (*cgroup && proc_cgroup_is_populated(cgroup, process))
-		proc_cgroup_terminate(cgroup, *option(request, "urgent=") ? PROC_TERM_GRACE_US
-									  : PROC_REST_GRACE_US);
+		proc_cgroup_terminate(cgroup, *option(query, "urgent=") ? PROC_TERM_GRACE_US
+									: PROC_REST_GRACE_US);
 	if (r >= 0 && record.pending_since_us)
 		r = read_kernel(&kernel);
 	if (r >= 0)
-		r = evaluate(request, &record, &kernel, &footprint);
-	if (r >= 0 && record.pending_since_us)
-		r = save_record(request, &footprint);
+		r = evaluate(query, &record, &kernel, &footprint);
+	/* Before the records of others are read: two resources that stop at the same time must not
+	 * each leave an item to the other. */
+	footprint.stopped = true;
 	if (r >= 0)
-		r = check(request, &footprint, evidence);
+		r = save_record(query, &footprint);
+	if (r >= 0)
+		r = check(query, &footprint, evidence);
 	for (int i = 0; r == FOOTPRINT_PRESENT && i < SETTLE_TRIES; i++) {
 		(void)usleep(SETTLE_US);
-		r = check(request, &footprint, evidence);
+		r = check(query, &footprint, evidence);
 	}
 	if (r == FOOTPRINT_PRESENT)
 		report("reported success, but %s", evidence);
 	else if (r == 0 && process[0])
 		report("terminated %s, which the unit left running", process);
-	return r == 0 ? delete_record(request) : r;
+	return r == 0 ? delete_record(query) : r;
 }
 
-static int probe(const struct request *request)
+static int probe(const struct query *query)
 {
 	char evidence[PROC_TEXT_SIZE];
-	int r = check(request, &(struct items){0}, evidence);
+	int r = check(query, &(struct items){0}, evidence);
 
 	if (r == FOOTPRINT_PRESENT)
 		report("reported as stopped, but %s", evidence);
@@ -671,20 +721,20 @@ static int probe(const struct request *request)
 
 int footprint_main(int argc, char **argv)
 {
-	struct request request;
+	struct query query;
 	int r = -EINVAL;
 
 	if (argc < 4)
 		return FOOTPRINT_ERROR;
-	request = (struct request){argv[1], argv[2], argv[3], argv + 4};
+	query = (struct query){argv[1], argv[2], argv[3], argv + 4};
 	if (strcmp(argv[0], "before") == 0 || strcmp(argv[0], "after") == 0)
-		r = observe(&request, strcmp(argv[0], "before") == 0);
+		r = observe(&query, strcmp(argv[0], "before") == 0);
 	else if (strcmp(argv[0], "verify") == 0)
-		r = verify(&request);
+		r = verify(&query);
 	else if (strcmp(argv[0], "probe") == 0)
-		r = probe(&request);
+		r = probe(&query);
 	else if (strcmp(argv[0], "forget") == 0)
-		r = delete_record(&request);
+		r = delete_record(&query);
 	if (r < 0)
 		report("%s", strerror(-r));
 	return r < 0 ? FOOTPRINT_ERROR : r;

@@ -19,6 +19,7 @@
  *   address=IP, nic=NAME     declared: an address, and the interface if one is configured
  *   cgroup=PATH              declared: the cgroup of a unit; `verify` terminates its processes
  *   urgent=true              these processes are killed without a grace period
+ *   sessions=true            login sessions that open during the start are the resource's
  *   word=TEXT                a parameter or argument of the resource; may be repeated
  *   script=PATH              the program that starts the resource
  *   others=LINES             mount points and addresses that other resources declare
@@ -36,12 +37,19 @@ enum { FOOTPRINT_ERROR = 1, FOOTPRINT_PRESENT = 2 };
 
 int footprint_main(int argc, char **argv);
 
-enum footprint_kind { FOOTPRINT_MOUNT, FOOTPRINT_AUTOMOUNT, FOOTPRINT_ADDRESS, FOOTPRINT_KINDS };
+/* The numbers are in records, which the next version of holdfastd reads: only append. */
+enum footprint_kind {
+	FOOTPRINT_MOUNT,
+	FOOTPRINT_AUTOMOUNT,
+	FOOTPRINT_ADDRESS,
+	FOOTPRINT_SESSION, /* of logind, opened by su or runuser, with untracked processes */
+	FOOTPRINT_KINDS
+};
 
-/* A mount or an address. Paths keep the octal escapes of /proc/self/mountinfo. */
+/* A mount, an address or a session. Paths keep the octal escapes of /proc/self/mountinfo. */
 struct footprint_item {
 	enum footprint_kind kind;
-	const char *name;   /* the mount point or the address */
+	const char *name;   /* the mount point, the address, or the cgroup of the session */
 	const char *source; /* of a mount; of an address: its family, or "-" if it is link-local */
 	uint64_t id;	    /* the device number of the file system, or the interface index */
 	uint64_t block;	    /* the block device of a mount; 0: none, or not looked up */

@@ -329,8 +329,9 @@ static int on_state(sd_bus_message *m, void *userdata, sd_bus_error *error)
 	else if (!op->stop && systemd_is_running(state))
 		arrived(op);
 	else if (op->program && strcmp(state, "failed") == 0)
-		systemd_fail(op, "%.32s has failed; isolation denies it packet sockets (AF_PACKET)",
-			     op->unit);
+		systemd_fail(
+			op, "%.28s has failed: see its journal. Isolation denies it packet sockets",
+			op->unit);
 	else if (strcmp(state, "failed") == 0 && strlen(op->unit) <= COMMAND_UNIT)
 		systemd_fail(op, "%s has failed: journalctl -u %s", op->unit, op->unit);
 	else

@@ -226,6 +226,7 @@ static void footprint(const struct resource_config *, const void *state,
 {
 	const char *cgroup = state ? systemd_remaining_cgroup(state) : NULL;
 
+	env_add(options, "sessions=true");
 	if (cgroup)
 		env_add(options, "cgroup=%s", cgroup);
 }

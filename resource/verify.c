@@ -43,6 +43,12 @@ static struct verification **slot_of(struct resources *r, uint16_t index)
 
 /* ---- arguments ---- */
 
+static bool is_declaration(const char *option)
+{
+	return strncmp(option, "mount=", 6) == 0 || strncmp(option, "address=", 8) == 0 ||
+	       strncmp(option, "cgroup=", 7) == 0;
+}
+
 /* Adds the mount points and addresses that `config` declares, one a line. */
 static void print_declared(const struct resource_config *config, FILE *out)
 {
@@ -59,7 +65,7 @@ static void print_declared(const struct resource_config *config, FILE *out)
 		config->type->footprint(config, NULL, &b);
 	options = env_end(&b);
 	for (char **at = options; at && *at; at++)
-		if (strncmp(*at, "mount=", 6) == 0 || strncmp(*at, "address=", 8) == 0)
+		if (is_declaration(*at))
 			(void)fprintf(out, "%s\n", strchr(*at, '=') + 1);
 	(void)exec_env_free(options);
 }
@@ -77,11 +83,6 @@ static void add_others(const struct config *config, uint16_t index, struct env_b
 		env_add(b, "others=%s", text);
 	else
 		b->failed = true;
-}
-
-static bool is_declaration(const char *option)
-{
-	return strncmp(option, "word=", 5) != 0 && strncmp(option, "script=", 7) != 0;
 }
 
 /* Returns NULL on -ENOMEM. *ret_declares: the resource has a declared footprint. */

@@ -4,7 +4,6 @@ import contextlib
 import glob
 import os
 import shutil
-import signal
 from pathlib import Path
 
 import pytest
@@ -86,12 +85,14 @@ def test_agent_and_script_leave_things_behind(use_cluster):
     blind.unlink()
     for node in c.names:
         c.wait_members(node, c.names)
+    c.wait_agreed()
     c.cli('n1', 'group', 'start', 'files', 'n1')
     c.wait_group('n1', 'files', current=['n1'])
     owner = c.wait_group('n1', 'app')['current']
     other = 'n2' if owner == 'n1' else 'n1'
     assert c.is_mounted('n1') and not c.is_mounted('n2')
 
+    c.wait_agreed()
     blind.touch()
     c.cli('n1', 'group', 'move', 'files', 'n2', check=False)
     c.cli('n1', 'group', 'move', 'app', other, check=False)
@@ -155,6 +156,42 @@ def test_filter_outlasts_the_address(use_cluster):
     c.wait('the filter to be lifted', answers)
 
 
+# ---- routes ----
+
+@pytest.mark.slow
+def test_source_address(use_cluster):
+    """Case ocf-3: with the real IPsrcaddr, and with the key that replaces it."""
+    fip = f'{{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; %s }}'
+    agent = (f'{{ type = "ocf"; name = "src"; agent = "heartbeat:IPsrcaddr"; depends = [ "fip1" ];'
+             f' parameters = {{ ipaddress = "{VIP}"; cidr_netmask = "24"; }}; }}')
+    c = use_cluster(Cluster(groups=f'( {group("web", fip % "" + ", " + agent)} )').up(start=False))
+    for node in c.names:
+        c.ip(node, 'route add default via 10.90.0.254')
+        c.start(node)
+
+    def source(node):
+        return c.run_in(node, 'ip', 'route', 'get', '192.0.2.1').stdout.split(' src ')[1].split()[0]
+
+    def lose_quorum():
+        c.wait_stable()
+        owner = c.wait_group('n3', 'web')['current']
+        c.wait('the floating IP to be the source', lambda: source(owner) == VIP)
+        c.deafen(owner)
+        c.wait_group('n3', 'web', current=['n2' if owner == 'n1' else 'n1'])
+        c.wait('the address to be removed', lambda: not c.has_address(owner))
+        c.hear(owner)
+        c.wait_stable()
+        assert source(owner) == c.address(owner, 0)
+        return owner
+
+    wait_event(c, lose_quorum(), 'route-restored', 'restored 2 of')
+    c.wait_agreed()
+    c.groups = f'( {group("web", fip % "source = true;")} )'
+    write(f'{c.dir}/new.conf', c.config_text('n1'))
+    c.cli('n3', 'config', 'apply', f'{c.dir}/new.conf', '--yes', '--stop-groups')
+    lose_quorum()
+
+
 # ---- real systemd ----
 
 SYSTEMD = '/lib/systemd/systemd'
@@ -196,6 +233,8 @@ UNITS = {
                         'Restart=on-failure\nRestartSec=200ms',
     'sloppy.service': '[Service]\nKillMode=process\n'
                       'ExecStart=/bin/sh -c "sleep 7003 & exec sleep 7000"',
+    'sysv.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\n'
+                    'ExecStart=DIR/login start su 8001',
     'dhcp.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=DIR/packet',
     'privileged.service': '[Service]\nType=notify\nNotifyAccess=all\nExecStart=+DIR/packet stay',
 }
@@ -249,7 +288,17 @@ class Booted(Cluster):
         return found
 
     def systemctl(self, *args):
-        sh('nsenter', '-a', '-t', str(self.tree('n1')[1]), 'systemctl', *args)
+        init = str(self.tree('n1')[1])
+        return sh('nsenter', '-a', '-t', init, 'systemctl', *args).stdout.strip()
+
+    def kill_agent(self, node):
+        """Kills holdfastd, and waits until systemd has started the next one."""
+        def main_process():
+            return self.systemctl('show', '--property=MainPID', '--value', 'holdfast.service')
+        killed = main_process()
+        self.systemctl('kill', '--kill-who=main', '--signal=KILL', 'holdfast.service')
+        self.wait('the next daemon', lambda: main_process() not in ('0', killed))
+        self.wait('its status', lambda: self.status(node))
 
     def remove_cgroups(self):
         events = Path(f'{self.cgroup}/cgroup.events')
@@ -276,6 +325,8 @@ def test_under_systemd(use_cluster):
     groups += [group(f'{name}-group', f'{{ type = "systemd"; name = "{name}"; unit = '
                      f'"{name}.service"; isolate_on_quorum_loss = true; }}', '"n1"')
                for name in ('dhcp', 'privileged')]
+    groups.append(group('old', '{ type = "systemd"; name = "sysv"; unit = "sysv.service"; }',
+                        '"n1"', 'autostart = false;'))
     c.groups = f'( {", ".join(groups)} )'
     use_cluster(c.up())
 
@@ -285,21 +336,28 @@ def test_under_systemd(use_cluster):
         assert all(cgroup.startswith('session-') for cgroup in servers.values())
     wait_event(c, 'n1', 'resource-start-failed', 'dhcp.service has failed', 'packet sockets')
     wait_event(c, 'n1', 'resource-start-failed', 'privileged', 'a socket of family AF_PACKET')
+    for name in ('dhcp-group', 'privileged-group'):
+        c.cli('n1', 'group', 'stop', name)
 
     # The processes stay ours across a restart of the daemon.
-    daemon = min(c.processes_named(f'{BIN}/holdfastd', '--config'))
-    os.kill(daemon, signal.SIGKILL)
-    c.wait('the daemon to end', lambda: not os.path.exists(f'/proc/{daemon}'))
+    c.kill_agent('n1')
     c.wait_group('n1', 'db')
     c.cli('n1', 'group', 'stop', 'db')
     c.wait_group('n1', 'db', 'Offline')
     assert not c.processes_named('sleep 700') and not c.processes_named('sleep', '700')
     wait_event(c, 'n1', 'resource-offline', 'terminated sleep (PID', 'which the unit left running')
 
+    # A unit's processes in a login session cannot be tracked, but they fail its stop.
+    c.cli('n1', 'group', 'start', 'old')
+    c.wait_group('n1', 'old')
+    c.cli('n1', 'group', 'stop', 'old', check=False)
+    wait_event(c, 'n1', 'resource-stop-failed', 'sysv', 'is running in session-')
+    c.systemctl('kill', '--signal=KILL', *set(c.processes_named('sleep 8001').values()))
+    c.wait('them to end', lambda: not c.processes_named('sleep 8001'))
+
     # A probe finds the processes of a unit that systemd calls inactive.
     c.systemctl('start', 'sloppy.service')
     c.wait('its process', lambda: c.processes_named('sleep', '7003'))
     c.systemctl('stop', 'sloppy.service')
-    c.systemctl('restart', 'holdfast.service')
-    c.wait('the daemon', lambda: c.status('n1'))
+    c.kill_agent('n1')
     wait_event(c, 'n1', 'resource-found', 'reported as stopped, but sleep (PID')

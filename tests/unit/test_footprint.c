@@ -188,6 +188,20 @@ TEST(concurrent_starts, set_up, tear_down)
 	finds("10.0.0.7", "verify", "last");
 }
 
+/* A resource whose own stop is being verified, or has failed, excuses no other resource. */
+TEST(concurrent_stops, set_up, tear_down)
+{
+	scratch_write("held/app", "", 0600);
+	passes("before", "app");
+	passes("before", "addon");
+	shell("ip addr add 10.0.0.7/24 dev eth0");
+	passes("after", "app");
+	passes("after", "addon");
+	finds("10.0.0.7", "verify", "app");
+	scratch_write("held/addon", "", 0600);
+	finds("10.0.0.7", "verify", "addon");
+}
+
 TEST(malformed_lines)
 {
 	static const char *const mounts[] = {"", "1 2 3:4 / /a - ext4 /dev/x rw",

@@ -312,7 +312,8 @@ TEST(cgroup_of_unit, setup, teardown)
 	assert_false(proc_cgroup_is_populated(path, process));
 	assert_true(cgroup_path_of(atoi(content(f, "pid")), path));
 	assert_true(proc_cgroup_is_populated(path, process));
-	assert_non_null(strstr(process, content(f, "pid")));
+	assert_non_null(strstr(process, "(PID "));
+	assert_true(proc_cgroup_has_untracked(path));
 	proc_cgroup_terminate(path, 1000);
 	assert_true(run_in(f, "exit 0", true) > 0); /* removes the cgroup */
 	wait_answers(f, 2);
