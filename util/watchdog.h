@@ -52,7 +52,7 @@ _must_check_ int watchdog_adopt(const struct watchdog_io *io, int fd, struct wat
 /* Sets another time, if it has changed. */
 _must_check_ int watchdog_set_timeout(struct watchdog *watchdog, unsigned int timeout_s);
 _must_check_ int watchdog_feed(struct watchdog *watchdog);
-/* The seconds until the reset, as the device itself counts them; -errno if the driver cannot tell. */
+/* The seconds until the reset, as the device counts them; -errno if the driver cannot tell. */
 _must_check_ int watchdog_time_left(const struct watchdog *watchdog);
 /* In good order: it stops counting. */
 void watchdog_close(struct watchdog *watchdog);
