@@ -144,7 +144,7 @@ static bool lets_go(const struct resource_config *resource)
 	return told.lets_go;
 }
 
-static const struct resource_type toy = {
+static struct resource_type toy = {
 	.name = "toy",
 	.keys = keys,
 	.own_size = sizeof(struct toy_own),
@@ -329,6 +329,7 @@ static int setup(void **state)
 	struct fixture *f = calloc(1, sizeof *f);
 
 	memset(&told, 0, sizeof told);
+	toy.untrusted_look = false;
 	(void)snprintf(f->directory, sizeof f->directory, "/tmp/test_toy.XXXXXX");
 	assert_non_null(mkdtemp(f->directory));
 	f->config = load(HEAD "resources = ( " TOY("a", "colour = \"red\";") ", " TOY(
@@ -484,6 +485,47 @@ TEST(lost, setup, teardown)
 	assert_string_equal(told.done, "dispatch");
 	resources_stop_addresses(f->resources); /* it has none */
 	assert_string_equal(told.done, "dispatch");
+}
+
+/* Finds the resource running and stops it. Returns the operation of the look that follows. */
+static uint32_t find_and_stop(struct fixture *f)
+{
+	resources_look(f->resources, 1);
+	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_OK, NULL);
+	order(f, CORE_ACTION_RESOURCE_STOP, 1);
+	resources_done(f->resources, 1, RESOURCE_RESULT_OK, NULL);
+	assert_string_equal(told.done, "look");
+	f->found = FOUND_NOTHING;
+	return told.order.operation;
+}
+
+/* Rule G22a. The core hears nothing of the second look, or it would stop the resource forever. */
+TEST(blind_monitor, setup, teardown)
+{
+	struct fixture *f = *state;
+	uint32_t operation;
+
+	toy.untrusted_look = true;
+	resources_done(f->resources, find_and_stop(f), RESOURCE_RESULT_FAILED, NULL);
+	assert_false(resources_monitor_is_blind(f->resources, 1));
+
+	/* A start overtakes the look, whose answer then means nothing. */
+	operation = find_and_stop(f);
+	order(f, CORE_ACTION_RESOURCE_START, 2);
+	resources_done(f->resources, operation, RESOURCE_RESULT_OK, NULL);
+	assert_false(resources_monitor_is_blind(f->resources, 1));
+	order(f, CORE_ACTION_RESOURCE_STOP, 3);
+	resources_done(f->resources, 3, RESOURCE_RESULT_OK, NULL);
+	assert_string_equal(told.done, "stop");
+
+	resources_done(f->resources, find_and_stop(f), RESOURCE_RESULT_OK, NULL);
+	assert_true(resources_monitor_is_blind(f->resources, 1));
+	assert_int_equal(f->said, EVENT_MONITOR_BLIND);
+	assert_int_equal(f->found, FOUND_NOTHING);
+
+	resources_look(f->resources, 1);
+	resources_done(f->resources, told.order.operation, RESOURCE_RESULT_FAILED, NULL);
+	assert_false(resources_monitor_is_blind(f->resources, 1));
 }
 
 /* What its program has mended, for one. */
