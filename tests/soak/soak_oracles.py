@@ -101,8 +101,10 @@ class Oracles:
             for exposure in self.due_exposures(asked):
                 if asked - self.rig.running_since[node] >= exposure.measure_us:
                     self.violated('healthy-exposed', f'{node} says healthy during {exposure.fault}')
-            if (unanswered and wait(lambda: self.client_log_end() > answered)
-                    and self.is_unanswered(logged - self.notice_us, answered)):
+            # If the service has just returned, the client finds out with its next requests.
+            until = answered + 5 * PROBE_PERIOD_US
+            if (unanswered and wait(lambda: self.client_log_end() > until)
+                    and self.is_unanswered(logged - self.notice_us, self.client_log_end())):
                 self.violated('healthy-unanswered', f'{node} says healthy, but the client has had '
                               f'no answer for {self.notice_us / SECOND} s')
 

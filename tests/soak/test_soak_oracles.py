@@ -32,7 +32,7 @@ class World:
                 log.writelines(f'{self.time} {text}\n' for text in (*replies, '#0'))
 
     def status_violations(self, *replies):
-        self.oracles.check_status(lambda condition: self.run(0.02, *replies) or condition())
+        self.oracles.check_status(lambda condition: self.run(0.06, *replies) or condition())
         return list(self.oracles.violations)
 
     def owner_violations(self, repaired=0):
@@ -75,11 +75,9 @@ def test_healthy_while_the_client_is_unanswered(world):
     assert world.status_violations() == ['healthy-unanswered']
 
 
-def test_reply_during_the_query_excuses_the_status(world):
+def test_reply_right_after_the_query_excuses_the_status(world):
     world.run(2)
-    query = world.oracles.rig.quick_status
-    world.oracles.rig.quick_status = lambda node: world.run(0.01, 'n1') or query(node)
-    assert world.status_violations() == []
+    assert world.status_violations('n1') == []
 
 
 def test_healthy_while_exposed(world):
