@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What a node can reach: whether the arbiter answers it (rules A22 to A24), and whether grants arrive
- * in time for a lease (L20, L21). Each node judges only itself, and reports the result in its
- * heartbeats. The reports affect placement and status, never a lease, a view or a proof.
+ * What a node can reach: whether the arbiter answers it (rules A22 to A24), and whether grants
+ * arrive in time for a lease (L20, L21). Each node judges only itself, and reports the result in
+ * its heartbeats. The reports affect placement and status, never a lease, a view or a proof.
  */
 #include "core/internal.h"
 

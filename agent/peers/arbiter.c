@@ -41,10 +41,10 @@ struct arbiter {
 	ha_time sent;	 /* the newest ping */
 	ha_time reached; /* when the newest question was sent that was answered */
 	uint64_t since_wall_us, rtt_us, asked, answered;
-	unsigned int misses;
 	uint64_t unanswered; /* pings since the last reply, repeated ones included */
 	uint64_t regular;    /* regular pings so far */
 	uint64_t missing;    /* bit i: regular ping number `regular` - i has had no reply */
+	unsigned int misses;
 	enum arbiter_state state;
 	char address[INET6_ADDRSTRLEN];
 	bool own;
@@ -262,8 +262,8 @@ static ha_time ask_again_at(const struct arbiters *a, const struct arbiter *arbi
 static void ask(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 {
 	unsigned int slot = arbiter->asked % QUESTIONS;
-	/* Confirming keeps the neighbour entry from changing its state every half minute. After each
-	 * such change, Linux ignores an ARP reply with a new address for a second (locktime). */
+	/* Confirming keeps the neighbour entry from changing its state twice a minute. After each
+	 * change, Linux ignores an ARP reply with a new address for a second (locktime). */
 	struct echo echo = {.id = a->id,
 			    .sequence = (uint16_t)arbiter->asked,
 			    .confirm = arbiter->answered && !arbiter->unanswered};

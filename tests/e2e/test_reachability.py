@@ -53,9 +53,23 @@ def wait_answered(c, watch, nodes):
         watch.answering(watch.now() - 200000, watch.now()) == [n] for n in nodes))
 
 
+def count_stops(c, node):
+    return sum(event['origin'] == node for event in c.events(node, 'group-stopping'))
+
+
+def spread_groups(c):
+    """One group on each node, whichever started first. Returns each node's stops so far."""
+    wanted = {'web': 'n1', 'db': 'n2'}
+    for group, node in c.wait('both groups to run', c.whole).items():
+        if node != wanted[group]:
+            c.cli(node, 'group', 'move', group, wanted[group], '--wait')
+    c.wait('one group on each node', lambda: c.whole() == wanted)
+    return {node: count_stops(c, node) for node in c.names}
+
+
 def test_pair_port_forwards_nothing(use_cluster):
     c = use_cluster(with_heartbeat_network(Pair('240ms')).up())
-    c.wait('both groups to run', lambda: c.whole() == {'web': 'n1', 'db': 'n2'})
+    stops = spread_groups(c)
     watch = c.watch_anew()
     since = watch.now()
 
@@ -71,23 +85,22 @@ def test_pair_port_forwards_nothing(use_cluster):
     for fault in ('--down', '--leave'):
         future = json.loads(c.cli('n2', 'simulate', fault, 'n1', '--json', check=False).stdout)
         check(all(g['outage_us'] is None for g in future['groups']), f'{fault}: {future}')
-    check(not [e for e in c.events('n1', 'group-stopping') if e['origin'] == 'n1'],
-          'n1 has stopped a group')
+    check(count_stops(c, 'n1') == stops['n1'], 'n1 has stopped a group')
 
     forward(c, 'n2', True)
     wait_healthy(c)
     forward(c, 'n1', False)
     wait_answered(c, watch, ['n2'])
     never_two(watch, since, watch.now())
-    story = c.cli('n2', 'explain', 'web').stdout
-    check('the arbiter answers another node' in story, story)
+    c.wait('explain to give the reason', lambda: 'the arbiter answers another node' in
+           c.cli('n2', 'explain', 'web', check=False).stdout)
 
 
 @pytest.mark.slow
 def test_pair_gateway_fails_and_limits_pings(use_cluster):
     """A silent gateway moves nothing, and gets no more than 25 pings a second from a node."""
     c = use_cluster(with_heartbeat_network(Pair('240ms')).up())
-    c.wait('both groups to run', lambda: c.whole() == {'web': 'n1', 'db': 'n2'})
+    stops = spread_groups(c)
     start = time.monotonic()
     c.run_in('g', 'nft', 'table ip mute { chain input { type filter hook input priority 0; '
              f'ip saddr {c.address("n1", 0)} icmp type echo-request counter; '
@@ -99,7 +112,21 @@ def test_pair_gateway_fails_and_limits_pings(use_cluster):
     check(0 < pings <= 25 * seconds + 2, f'{pings} pings in {seconds:.2f} s')
     c.run_in('g', 'nft', 'delete', 'table', 'ip', 'mute')
     wait_healthy(c)
-    check(not c.events('n1', 'group-stopping'), 'a group has moved')
+    check({n: count_stops(c, n) for n in c.names} == stops, 'a group has moved')
+
+
+@pytest.mark.slow
+def test_last_node_finds_new_gateway_address(use_cluster):
+    """The gateway changes its MAC address silently, and the kernel never verifies its entry."""
+    c = use_cluster(Pair('240ms').up(start=False))
+    c.run_in('n1', 'sysctl', '-qw', 'net.ipv4.neigh.eth0.delay_first_probe_time=3600',
+             'net.ipv4.neigh.eth0.base_reachable_time_ms=3600000')
+    c.start('n1')
+    c.wait('n1 to run both groups', lambda: c.where() == {'web': ['n1'], 'db': ['n1']})
+    c.ip('g', 'link set eth0 address 02:00:00:00:99:99')
+    replies = c.status('n1')['arbiters'][0]['answered']
+    c.wait('more replies', lambda: c.status('n1')['arbiters'][0]['answered'] > replies + 10)
+    c.wait('n1 to run both groups', lambda: c.where() == {'web': ['n1'], 'db': ['n1']})
 
 
 @pytest.mark.slow
@@ -119,12 +146,12 @@ def test_three_nodes_port_forwards_nothing(use_cluster):
 @pytest.mark.parametrize('make', [Cluster, pytest.param(Pair, marks=pytest.mark.slow)],
                          ids=['three-nodes', 'pair'])
 def test_full_queue(use_cluster, make):
-    """The owner is heard throughout, but every grant arrives after it has expired."""
+    """The owner is heard, but every grant arrives after it has expired. Its last replies
+    to the client are late too, so only the stories can check that there is one owner."""
     c = use_cluster(make(detection='240ms').up())
     owner = c.wait_stable()
     watch = c.start_watch()
     wait_answered(c, watch, [owner])
-    since = watch.now()
     c.run_in(owner, 'tc', 'qdisc', 'add', 'dev', 'eth0', 'root', 'tbf', 'rate', '1mbit', 'burst',
              '5k', 'latency', '400ms')
     flood = c.spawn(owner, ['/usr/bin/python3', '-c', FLOOD], 'flood.log')
@@ -137,4 +164,3 @@ def test_full_queue(use_cluster, make):
     check(refused.returncode == 1, f'may reboot: {refused}')
     flood.terminate()
     c.wait('the end of the delay', lambda: c.events(owner, 'lease-starved-end'))
-    never_two(watch, since, watch.now())

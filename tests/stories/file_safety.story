@@ -175,6 +175,10 @@ story a monitor is a gate, or a wish
 define n1 is removed: change "links = '10.0.0.2';" to "removed = true;"
 define three nodes and an arbiter: a cluster of three; the cluster has "arbiter = '10.0.0.254';"
 
+story a detection time that leaves room for only two pings is reported (A20)
+	a cluster of two; the cluster has "arbiter = '10.0.0.254'; detection_time = '100ms';"
+	problems().errors = 0; it is said "one lost ping can stop the groups"
+
 story a removed node has a number, and nothing else
 	three nodes and an arbiter; problems().errors = 0; not core(n2).arbiter
 	core(n2).pings_arbiter

@@ -380,6 +380,14 @@ static void send_out(struct world *w, uint8_t i, const struct core_action *a)
 	ask(w, i);
 }
 
+static void begin_write(struct world *w, uint8_t i)
+{
+	core_durable(w->core[i], &w->next[i]);
+	w->unwritten[i] = w->next[i].generation;
+	if (!w->disk_slow[i])
+		finish_write(w, i);
+}
+
 static void carry_out(struct world *w, uint8_t i, const struct core_action *a)
 {
 	switch ((unsigned int)a->type) {
@@ -388,10 +396,7 @@ static void carry_out(struct world *w, uint8_t i, const struct core_action *a)
 		send_out(w, i, a);
 		break;
 	case CORE_ACTION_PERSIST:
-		core_durable(w->core[i], &w->next[i]);
-		w->unwritten[i] = w->next[i].generation;
-		if (!w->disk_slow[i])
-			finish_write(w, i);
+		begin_write(w, i);
 		break;
 	case CORE_ACTION_RESOURCE_START:
 	case CORE_ACTION_RESOURCE_STOP:

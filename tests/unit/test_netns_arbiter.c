@@ -127,6 +127,7 @@ ARBITER_TEST(answers)
 	f->config.n_nodes = 3; /* a majority decides, and the pings only guide placement */
 	arbiters_reload(f->arbiters);
 	assert_int_equal(info(f, 0).state, ARBITER_ANSWERS);
+	assert_true(config_pings_arbiter(&f->config) && !config_has_arbiter(&f->config));
 	f->config.arbiters = NULL;
 	arbiters_reload(f->arbiters);
 	assert_int_equal(arbiters_deadline(f->arbiters).us, HA_TIME_NEVER.us);
@@ -230,6 +231,18 @@ ARBITER_TEST(next_hop_changes_its_hardware_address)
 			pass_unheeded(f);
 		f->arbiters = arbiters_free(f->arbiters);
 	}
+}
+
+ARBITER_TEST(resolving_leaves_static_entries_alone)
+{
+	struct net_fip_config near = config_of("10.0.0.2"), far = config_of("10.9.0.1");
+
+	shell("ip neigh replace 10.0.0.2 lladdr 02:00:00:00:00:77 nud permanent dev left");
+	UNTIL (net_resolve_next_hop(f->net->net, &near) == 0)
+		run_for(f->net, 10);
+	run_for(f->net, 50);
+	shell("ip neigh show 10.0.0.2 | grep -q '00:77 PERMANENT'");
+	assert_int_equal(net_resolve_next_hop(f->net->net, &far), -ENETUNREACH);
 }
 
 /* The newest question on the wire that is a request of ours. */
