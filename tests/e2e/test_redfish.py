@@ -7,23 +7,20 @@ import sys
 import pytest
 
 from lib import check, report
-from power import Powered, peers, redfish_emulator
-from test_fencing import ready, taken_over, watched
+from power import peers, redfish_emulator
+from test_fence_verification import Identified, wait_verdict, wait_verification
+from test_fencing import failed_order, other, ready, taken_over, watched
 from test_joining import Machines
-
-
-def redfish_cluster():
-    c = Powered()
-    for node in c.names:
-        c.devices[f'bmc-{node}'] = c.redfish(node)
-    return c
 
 
 @pytest.mark.netns
 def test_failover(use_cluster):
     """The owner halts with its power on. It is powered off once, replaced, and powered on again."""
-    c = use_cluster(redfish_cluster().up())
+    c = Identified()
+    c.devices = {f'bmc-{node}': c.redfish(node) for node in c.names}
+    use_cluster(c.up())
     owner = ready(c)
+    wait_verification(c, owner, 'identified')
     since = watched(c).now()
     c.crash(owner)
     heir, outage = taken_over(c, owner, since)
@@ -32,6 +29,24 @@ def test_failover(use_cluster):
     check(c.bmc[owner].orders() == ['power 0', 'power 1'], f'{c.bmc[owner].orders()}')
     check(not c.bmc[heir].orders(), f'the BMC of {heir} has received a command')
     report(f'outage {outage:.0f} ms')
+
+
+@pytest.mark.netns
+@pytest.mark.slow
+def test_swapped_addresses(use_cluster):
+    """Each device has the address and the pin of the other node's BMC. Neither device is used."""
+    c = Identified()
+    c.devices = {'bmc-n1': c.redfish('n2'), 'bmc-n2': c.redfish('n1')}
+    use_cluster(c.up())
+    owner = c.wait_stable()
+    standby = other(c, owner)
+    for node in c.names:
+        wait_verdict(c, node, 'controls node n2, not node n1')
+        wait_verdict(c, node, 'controls node n1, not node n2')
+    c.cut_interconnect()
+    failed_order(c, standby, owner)
+    check(standby not in c.holders(), f'{standby} has taken over')
+    check(not any(bmc.orders() for bmc in c.bmc.values()), 'a swapped BMC has received a command')
 
 
 class MachinesWithBmcs(Machines):

@@ -142,6 +142,9 @@ FENCING = [
     ('a BMC that names two nodes', bmc('x', pcmk_host_list='a b') + bmc('y', pcmk_host_list='b'), {}),
     ('a Redfish BMC that names two nodes',
      bmc('x', pcmk_host_list='a b').replace('ipmilan', 'redfish'), {}),
+    ('two Redfish systems behind one address',
+     ''.join(bmc(f'x{node}', pcmk_host_list=node, ip='10.9.0.1', systems_uri=f'/Systems/{node}')
+             for node in 'ab').replace('ipmilan', 'redfish'), {'a': ['xa'], 'b': ['xb']}),
     ('a native BMC agent that names no node', bmc('x').replace('ipmilan', 'holdfast_redfish'), {}),
     ('a BMC kept off its node', bmc('x') + bmc('y', pcmk_host_list='b') + '</resources><constraints>' + prefers('x', 'a', '-INFINITY')
      + '</constraints><resources>', {'a': ['x'], 'b': ['y']}),
