@@ -176,7 +176,7 @@ struct net {
 	uint16_t adding[NET_FIPS_MAX]; /* the floating IPs in FIP_ADDING, in their order */
 	size_t n_adding;
 	struct routes routes[NET_FIPS_MAX];
-	/* Of a large routing table: a bit for each hash of a source address that its routes have. */
+	/* Of a large routing table: a bit for the hash of each source address in its routes. */
 	uint64_t route_sources[SOURCE_WORDS];
 	ha_time route_sources_until;
 	unsigned int routes_restored; /* by foreign_routes_restore(), in total */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* pytest, all cases: root */
-/* The footprint of a resource against the real kernel, in mount and network namespaces of its own. */
+/* The footprint of a resource against the real kernel, in namespaces of its own. */
 #include "include/net.h"
 #include "resource/footprint.h"
 #include "tests/unit/support.h"

@@ -148,6 +148,30 @@ static unsigned int protected(struct kernel_world *k)
 	return n;
 }
 
+static bool is_ipv6(int family, const void *, void *)
+{
+	return family == AF_INET6;
+}
+
+/* Rule K12: a removed address stays in the filter for as long as its group may serve. */
+KERNEL_TEST(retire)
+{
+	be_busy(k);
+	assert_int_equal(kw_protect(k->kernel, V6), 0);
+	hb_kernel_retire(k->kernel, AF_INET6, ip_of(V6).bytes);
+	assert_int_equal(hb_kernel_prune_except(k->kernel, is_ipv6, NULL), 1);
+	assert_int_equal(protected(k), 2);
+	hb_kernel_retire(k->kernel, AF_INET, ip_of(V4).bytes);
+	assert_int_equal(hb_kernel_prune_except(k->kernel, is_ipv6, NULL), 1);
+	assert_int_equal(protected(k), 1);
+	assert_int_equal(kw_protect(k->kernel, V6), 0); /* it has started again */
+	assert_int_equal(hb_kernel_prune(k->kernel), 0);
+	kw_close_ours(k);
+	assert_int_equal(hb_kernel_end_lease(k->error), 0);
+	assert_int_equal(protected(k), 1);
+	assert_false(ASK(k).leased);
+}
+
 /* Whoever clears away after an agent ends its lease, so that peers need not wait, and lets go of
  * its addresses. Answers go on. */
 KERNEL_TEST(forget)

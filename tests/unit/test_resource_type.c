@@ -374,6 +374,30 @@ static void assert_answer(struct fixture *f, uint32_t operation, uint8_t result,
 	assert_string_equal(f->text, text);
 }
 
+/* Rule K12: a floating IP counts as served until the other resources of its group have stopped. */
+TEST(may_serve, setup, teardown)
+{
+	const struct net_fip_config fip = {.family = AF_INET, .address.v4.s_addr = 7};
+	const struct in_addr other = {8};
+	struct fixture *f = *state;
+
+	f->config->resources[0].fip = &fip;
+	free(f->config->run_directory);
+	f->config->run_directory = strdup(f->directory);
+	told.answer = RESOURCE_DONE;
+	assert_false(resources_may_serve(f->resources, AF_INET, &fip.address));
+	order(f, CORE_ACTION_RESOURCE_START, 11);
+	told.answer = -EIO;
+	order(f, CORE_ACTION_RESOURCE_STOP, 12);
+	assert_true(resources_may_serve(f->resources, AF_INET, &fip.address));
+	assert_false(resources_may_serve(f->resources, AF_INET, &other));
+	assert_true(resources_left_serving(f->config));
+	told.answer = RESOURCE_DONE;
+	order(f, CORE_ACTION_RESOURCE_STOP, 13);
+	assert_false(resources_may_serve(f->resources, AF_INET, &fip.address));
+	assert_false(resources_left_serving(f->config));
+}
+
 TEST(start_and_stop, setup, teardown)
 {
 	struct fixture *f = *state;
