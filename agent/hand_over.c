@@ -96,11 +96,12 @@ int agent_hand_over(const char *run_directory, uint64_t config)
 		return -EBUSY;
 	}
 	if (!former.stopped && resume_needs_daemon(run_directory)) {
-		log_warning("the running holdfastd stays, because a restart could interrupt its "
-			    "groups: the other node is unreachable and did not stop cleanly, so "
-			    "they run only while holdfastd keeps asking the arbiter. When that node "
-			    "is back, run: holdfastd --hand-over. To restart the groups and use this "
-			    "version now: systemctl restart holdfast");
+		log_warning(
+			"the running holdfastd stays, because a restart could interrupt its "
+			"groups: the other node is unreachable and did not stop cleanly, so "
+			"they run only while holdfastd keeps asking the arbiter. When that node "
+			"is back, run: holdfastd --hand-over. To restart the groups and use this "
+			"version now: systemctl restart holdfast");
 		return -EBUSY;
 	}
 	if (program_find(WORK_PROGRAM, (char[PATH_MAX]){0}) < 0) {

@@ -244,7 +244,7 @@ int layout_check(const char *from, const char *to, const char *const *dropped,
 		if (n == 0 || *old == '#')
 			continue;
 		new = find_line(to, old, key + 1);
-		if (!new && is_dropped(old, dropped))
+		if (!new &&is_dropped(old, dropped))
 			continue;
 		if (!new || key == n)
 			return say_why(error, LAYOUT_ERROR_SIZE, -ERANGE, "%.*s no longer exists",

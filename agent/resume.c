@@ -424,9 +424,9 @@ bool resume_was_alone(const struct resume *resume)
 {
 	const struct head *head = resume->head;
 
-	return head->magic == MAGIC && head->boot && head->boot == boot_id() &&
-	       head->alone_at.us &&
-	       (head->life != LIFE_ENDED || ha_time_since(clock_boot(), head->alone_at) < RESTART_US);
+	return head->magic == MAGIC && head->boot && head->boot == boot_id() && head->alone_at.us &&
+	       (head->life != LIFE_ENDED ||
+		ha_time_since(clock_boot(), head->alone_at) < RESTART_US);
 }
 
 void resume_end(struct resume *resume)

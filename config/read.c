@@ -16,7 +16,8 @@ static int load_text(const char *path, bool wait, char **ret_text, mode_t *ret_m
 {
 	_cleanup_free_ char *text = NULL;
 	size_t size = 0;
-	int r = (wait ? file_load_input : file_load)(path, CONFIG_FILE_MAX + 1, &text, &size, ret_mode);
+	int r = (wait ? file_load_input : file_load)(path, CONFIG_FILE_MAX + 1, &text, &size,
+						     ret_mode);
 
 	if (r < 0) {
 		config_report_error(report, 0, "cannot read this file: %s", strerror(-r));

@@ -48,13 +48,13 @@ struct kernel_address {
 struct kernel_interface {
 	int index;
 	char name[IF_NAMESIZE];
-	bool passage;	/* it carries no programs (struct kernel_link) */
-	bool deferred;	/* it carries none yet: hb_kernel_defer() */
+	bool passage;	 /* it carries no programs (struct kernel_link) */
+	bool deferred;	 /* it carries none yet: hb_kernel_defer() */
 	ha_time seen_at; /* first */
-	int failure;	/* -errno: the programs are not both in force there, `problem` says why */
-	int told;	/* of `failure`: what hb_kernel_news() said last */
-	bool raised;	/* news: ours had to be put before those of others again */
-	uint8_t raises; /* so often since `raises_since` */
+	int failure;	 /* -errno: the programs are not both in force there, `problem` says why */
+	int told;	 /* of `failure`: what hb_kernel_news() said last */
+	bool raised;	 /* news: ours had to be put before those of others again */
+	uint8_t raises;	 /* so often since `raises_since` */
 	ha_time raises_since;
 	char problem[HB_PROBLEM_SIZE];
 };

@@ -424,7 +424,7 @@ static bool has_tc_filter(const struct kernel_hook *hook, struct kernel_seat *re
 
 int kernel_hook_query(const struct kernel_hook *hook)
 {
-	struct kernel_seat seat, tc;
+	struct kernel_seat seat, tc = {0};
 	int r = look(hook, 0, &seat);
 
 	if (r >= 0 && seat.tcx && !seat.id && has_tc_filter(hook, &tc))
@@ -498,7 +498,7 @@ static int attach_at(const struct kernel_hook *hook, const struct kernel_seat *s
 static int attach_with_tcx(const struct kernel_hook *hook, const struct kernel_seat *tcx,
 			   const struct kernel_programs *programs)
 {
-	struct kernel_seat tc;
+	struct kernel_seat tc = {0};
 	int r = -EOPNOTSUPP, removed = 0;
 
 	if (hook->container_port && !tcx->id && !tcx->before && kernel_tc_look(hook, &tc) >= 0)

@@ -26,7 +26,7 @@ struct kernel_path {
 	ha_time lease_until;	     /* what the core said last */
 	uint64_t lease_number;
 	ha_time look_at; /* at the interfaces again */
-	bool retains; /* removed addresses are still filtered, until kernel_prune() */
+	bool retains;	 /* removed addresses are still filtered, until kernel_prune() */
 };
 
 /*
