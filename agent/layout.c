@@ -51,10 +51,10 @@ static const char *name_of(const struct btf *btf, const struct btf_member *m)
 	return name ? name : "";
 }
 
-static struct btf *open_types(const char *name, const struct layout *layout, __u32 *ret_id)
+static struct btf *open_types(const struct layout *layout, __u32 *ret_id)
 {
 	struct btf *btf = btf__new(layout->types, (__u32)layout->bytes);
-	__s32 id = btf ? btf__find_by_name_kind(btf, name, BTF_KIND_STRUCT) : -EINVAL;
+	__s32 id = btf ? btf__find_by_name_kind(btf, layout->name, BTF_KIND_STRUCT) : -EINVAL;
 
 	if (id <= 0 || size_of(btf, (__u32)id) != layout->size) {
 		btf__free(btf);
@@ -196,10 +196,10 @@ static int schema_of(const struct btf *btf, __u32 id, char **ret)
 	return r;
 }
 
-int layout_schema(const char *name, const struct layout *layout, char **ret)
+int layout_schema(const struct layout *layout, char **ret)
 {
 	__u32 id;
-	struct btf *btf = open_types(name, layout, &id);
+	struct btf *btf = open_types(layout, &id);
 	int r = btf ? schema_of(btf, id, ret) : -EINVAL;
 
 	btf__free(btf);
@@ -377,11 +377,11 @@ static void copy(struct translation *t, struct pair p, const uint8_t *src, uint8
 		copy_array(t, btf_array(from), btf_array(to), src, dst);
 }
 
-int layout_copy(const char *name, const struct layout *from, const void *src,
-		const struct layout *to, void *dst, char error[LAYOUT_ERROR_SIZE])
+int layout_copy(const struct layout *from, const void *src, const struct layout *to, void *dst,
+		char error[LAYOUT_ERROR_SIZE])
 {
 	struct pair p = {0};
-	struct btf *old = open_types(name, from, &p.from), *new = open_types(name, to, &p.to);
+	struct btf *old = open_types(from, &p.from), *new = open_types(to, &p.to);
 	struct translation t = {.from = old, .to = new};
 	int r = old && new ? check_types(&t, p, to->dropped, error) : -EINVAL;
 

@@ -19,6 +19,7 @@
 #define LAYOUT_ERROR_SIZE 256
 
 struct layout {
+	const char *name;  /* of the structure */
 	const void *types; /* BTF; owned by the caller */
 	size_t bytes;	   /* of `types` */
 	size_t size;	   /* of the structure in memory; must agree with `types` */
@@ -27,15 +28,15 @@ struct layout {
 	const char *const *dropped;
 };
 
-/* The types of `struct core` in this build, without `size` and `dropped`; see the Makefile. */
+/* The types of `struct core` in this build, with only `types` and `bytes`; see the Makefile. */
 extern const struct layout layout_of_core;
 
 /*
- * Returns the schema of `struct NAME` in *ret, which the caller frees: a line "PATH: TYPE" for each
+ * Returns the schema of the structure in *ret, which the caller frees: a line "PATH: TYPE" for each
  * scalar and array, and a line "enum TYPE.NAME: VALUE" for each enum value in the types.
  * -EINVAL: the types are unreadable or contain a bit field. -ENOMEM.
  */
-_must_check_ int layout_schema(const char *name, const struct layout *layout, char **ret);
+_must_check_ int layout_schema(const struct layout *layout, char **ret);
 
 /*
  * Checks that each entry of the schema `from` is unchanged in the schema `to`, or is absent there
@@ -46,11 +47,11 @@ _must_check_ int layout_check(const char *from, const char *to, const char *cons
 			      char error[LAYOUT_ERROR_SIZE]);
 
 /*
- * Copies `struct NAME` from `src`, as `from` describes it, to `dst`, as `to` describes it. `dst`
+ * Copies the structure from `src`, as `from` describes it, to `dst`, as `to` describes it. `dst`
  * must be zeroed; new fields and all pointers stay zero. Fails as layout_schema() and
  * layout_check() do, with the reason in `error` and `dst` untouched.
  */
-_must_check_ int layout_copy(const char *name, const struct layout *from, const void *src,
-			     const struct layout *to, void *dst, char error[LAYOUT_ERROR_SIZE]);
+_must_check_ int layout_copy(const struct layout *from, const void *src, const struct layout *to,
+			     void *dst, char error[LAYOUT_ERROR_SIZE]);
 
 #endif

@@ -111,6 +111,7 @@ struct layout resume_layout(void)
 {
 	struct layout layout = layout_of_core;
 
+	layout.name = "core";
 	layout.size = core_size();
 	layout.dropped = dropped;
 	return layout;
@@ -184,7 +185,7 @@ static void *read_other(int fd, struct head *head, char mismatch[RESUME_REASON_S
 {
 	const struct head build = head_of_build();
 	_cleanup_free_ uint8_t *former = NULL, *core = NULL;
-	struct layout types = {.bytes = head->types_size, .size = head->core_size};
+	struct layout types = {.name = "core", .bytes = head->types_size, .size = head->core_size};
 	const struct layout own = resume_layout();
 	char error[LAYOUT_ERROR_SIZE];
 
@@ -200,7 +201,7 @@ static void *read_other(int fd, struct head *head, char mismatch[RESUME_REASON_S
 	types.types = former + head->core_size;
 	if (hash64(HASH64_INIT, types.types, types.bytes) != head->types)
 		return NULL;
-	if (layout_copy("core", &types, former, &own, core, error) < 0) {
+	if (layout_copy(&types, former, &own, core, error) < 0) {
 		(void)snprintf(mismatch, RESUME_REASON_SIZE,
 			       "this version cannot map the saved state: %s", error);
 		return NULL;

@@ -219,20 +219,44 @@ static void told_to_stop(struct core *c, const struct core_event *event)
 	c->stopped_life = row->incarnation ? row->incarnation : own(c)->incarnation;
 }
 
+/* Returns false if the event is not about the resources or monitors of this node. */
+static bool take_resource_event(struct core *c, const struct core_event *event)
+{
+	switch ((unsigned int)event->type) {
+	case CORE_EVENT_RESOURCE_DONE:
+		resource_done(c, event);
+		break;
+	case CORE_EVENT_RESOURCE_LOST:
+		resource_lost(c, event);
+		break;
+	case CORE_EVENT_MONITOR:
+		monitor_verdict(c, event);
+		break;
+	case CORE_EVENT_SCRIPT_DONE:
+		recover_script_done(c, event);
+		break;
+	case CORE_EVENT_OBSTACLE:
+		group_obstacle(c, event);
+		break;
+	case CORE_EVENT_FOUND:
+		found_note(c, event);
+		break;
+	default:
+		return false;
+	}
+	return true;
+}
+
 static void take_event(struct core *c, const struct core_event *event)
 {
+	if (take_resource_event(c, event))
+		return;
 	switch ((unsigned int)event->type) {
 	case CORE_EVENT_VECTOR:
 		vector_heard(c, event->vector.vector, event->vector.link);
 		break;
 	case CORE_EVENT_PERSISTED:
 		persist_done(c, event->persisted.generation, event->persisted.result);
-		break;
-	case CORE_EVENT_RESOURCE_DONE:
-		resource_done(c, event);
-		break;
-	case CORE_EVENT_RESOURCE_LOST:
-		resource_lost(c, event);
 		break;
 	case CORE_EVENT_REQUEST:
 		request_enter(c, event);
@@ -248,12 +272,6 @@ static void take_event(struct core *c, const struct core_event *event)
 		c->was_alone = c->cfg.arbiter;
 		todo(c, TODO_PLACE);
 		break;
-	case CORE_EVENT_MONITOR:
-		monitor_verdict(c, event);
-		break;
-	case CORE_EVENT_SCRIPT_DONE:
-		recover_script_done(c, event);
-		break;
 	case CORE_EVENT_CONFIG_READY:
 		operate_config_ready(c, event);
 		break;
@@ -268,12 +286,6 @@ static void take_event(struct core *c, const struct core_event *event)
 		break;
 	case CORE_EVENT_FENCE_CHECK:
 		fence_checked(c, event);
-		break;
-	case CORE_EVENT_OBSTACLE:
-		group_obstacle(c, event);
-		break;
-	case CORE_EVENT_FOUND:
-		found_note(c, event);
 		break;
 	case CORE_EVENT_ARBITER:
 		ask_arbiter_answered(c, event);

@@ -71,7 +71,7 @@ struct hb_kernel_deferral {
 	unsigned int n_except;
 };
 void hb_kernel_defer(struct hb_kernel *kernel, const struct hb_kernel_deferral *deferral);
-/* The descriptors that a forked child needs for the functions above. They stay owned by `kernel`. */
+/* The descriptors that a forked child needs for the functions above. `kernel` owns them. */
 #define HB_KERNEL_ATTACH_FDS 5
 void hb_kernel_attach_fds(const struct hb_kernel *kernel, int ret[HB_KERNEL_ATTACH_FDS]);
 

@@ -159,6 +159,7 @@ static int migrate(enum change from, const void *src, enum change to, void *dst,
 
 		btf[i] = extended ? extended_types() : first_types(changes[i]);
 		layouts[i] = (struct layout){
+			.name = "state",
 			.types = btf__raw_data(btf[i], &n),
 			.size = extended ? sizeof(struct extended) : sizeof(struct first),
 			.dropped = dropped,
@@ -166,7 +167,7 @@ static int migrate(enum change from, const void *src, enum change to, void *dst,
 		layouts[i].bytes = n;
 	}
 	memset(dst, 0, sizeof(struct extended));
-	r = layout_copy("state", &layouts[0], src, &layouts[1], dst, error);
+	r = layout_copy(&layouts[0], src, &layouts[1], dst, error);
 	btf__free(btf[0]);
 	btf__free(btf[1]);
 	return r;
@@ -238,16 +239,16 @@ TEST(dropped_entries)
 TEST(core)
 {
 	uint8_t *from = malloc(core_size()), *to = calloc(1, core_size());
-	struct layout core = layout_of_core;
+	struct layout core = resume_layout();
 	size_t differ = 0;
 
 	assert_true(from && to);
 	for (size_t i = 0; i < core_size(); i++)
 		from[i] = (uint8_t)(i % 255 + 1);
 	core.size = core_size() + 1;
-	assert_int_equal(layout_copy("core", &core, from, &core, to, error), -EINVAL);
+	assert_int_equal(layout_copy(&core, from, &core, to, error), -EINVAL);
 	core.size = core_size();
-	assert_int_equal(layout_copy("core", &core, from, &core, to, error), 0);
+	assert_int_equal(layout_copy(&core, from, &core, to, error), 0);
 	for (size_t i = 0; i < core_size(); i++)
 		differ += from[i] != to[i];
 	assert_in_range(differ, sizeof(void *), 256); /* and holes beside them */
@@ -257,11 +258,13 @@ TEST(core)
 
 TEST(damaged)
 {
-	const struct layout none = {.types = "nothing", .bytes = 7}, core = resume_layout();
+	const struct layout none = {.name = "core", .types = "nothing", .bytes = 7};
+	struct layout core = resume_layout();
 	uint8_t from = 0, to = 0;
 
-	assert_int_equal(layout_copy("core", &none, &from, &core, &to, error), -EINVAL);
-	assert_int_equal(layout_copy("none", &core, &from, &core, &to, error), -EINVAL);
+	assert_int_equal(layout_copy(&none, &from, &core, &to, error), -EINVAL);
+	core.name = "none";
+	assert_int_equal(layout_copy(&core, &from, &core, &to, error), -EINVAL);
 	assert_string_equal(error, "unreadable type information");
 }
 
@@ -287,7 +290,7 @@ TEST(recorded_schema)
 	size_t n;
 
 	(void)snprintf(version, sizeof version, "# MEANING %" PRIu64 "\n", resume_meaning());
-	assert_int_equal(layout_schema("core", &core, &schema), 0);
+	assert_int_equal(layout_schema(&core, &schema), 0);
 	assert_non_null(strstr(schema, "\nenum group_state.GROUP_ONLINE: "));
 	assert_int_equal(file_load(SCHEMA_FILE, 1 << 20, &recorded, &n, NULL), 0);
 	if (strstr(recorded, version) && layout_check(recorded, schema, core.dropped, error) < 0)
