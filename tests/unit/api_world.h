@@ -34,6 +34,7 @@ static inline void api_begin(struct host *host)
 			   .arbiters = idle,
 			   .fencing = idle,
 			   .lan = idle,
+			   .network = idle,
 			   .monitors = idle,
 			   .etcd = idle,
 			   .volumes = idle,
