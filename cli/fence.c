@@ -255,8 +255,8 @@ static enum cli_exit test_by_power_cycle(struct cli *cli, const struct cli_args 
 			 "--power-cycle");
 	test.with = &power_test;
 	if (!cli_has(args, "yes"))
-		fputs("  If the devices are wired wrongly, another machine loses its power instead,\n"
-		      "  possibly one that runs a service.\n",
+		fputs("  If the devices are wired wrongly, another machine loses its power\n"
+		      "  instead, possibly one that runs a service.\n",
 		      cli->err);
 	return cli_fence_order(cli, &test);
 }

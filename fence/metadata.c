@@ -171,8 +171,9 @@ const char *fence_metadata_refusal(const struct fence_metadata *meta,
 	plug = plug || config_fence_parameter(device, "plug") ||
 	       config_fence_parameter(device, "port");
 	if (plug && ignores_plug(meta, device))
-		return "the fence agent ignores plugs, and could switch off another machine. Remove "
-		       "the plug, and select the machine with a parameter (Redfish: systems_uri)";
+		return "the fence agent ignores plugs, and could switch off another machine. "
+		       "Remove the plug, and select the machine with a parameter (Redfish: "
+		       "systems_uri)";
 	if (meta->isolates && device->cuts == FENCE_CUTS_POWER)
 		return "the fence agent cuts off storage or network, not power, which never proves "
 		       "that a node is off. Use one that switches power, or set cuts = "

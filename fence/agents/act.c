@@ -228,7 +228,7 @@ static int attempt_on(struct fence_act *act, struct fence_error *error)
 		enum fence_power power;
 		int r = 0;
 
-		/* Some BMCs accept and ignore "on" for a while after "off". Repeating is harmless. */
+		/* Some BMCs accept and ignore "on" for a while after "off". */
 		if (!accepted || ha_time_reached(again, now(act))) {
 			again = ha_time_add(now(act), act->timing.again_us);
 			r = give_order(act, FENCE_ORDER_ON, until, error);

@@ -334,10 +334,12 @@ void fence_draw(struct schedule *s, bool only)
 
 /* ---- devices that lie ---- */
 
-void fence_draw_lies(struct schedule *s)
+void fence_draw_lies(struct schedule *s, bool wanted)
 {
 	struct rng rng = rng_make(s->seed, LIE_STREAM);
 
+	if (!wanted || !s->fencing)
+		return;
 	s->lying = true;
 	s->check_us = rng_range(&rng, s->config.timeout_us, 3 * s->config.timeout_us);
 	for (unsigned int i = 0; i < s->config.n_nodes; i++) {

@@ -26,7 +26,7 @@ static const char usage[] =
 	"  --kernel         only what the kernel path is about\n"
 	"  --no-kernel      nobody has the kernel path\n"
 	"  --fence          only clusters with devices to switch nodes off\n"
-	"  --lying          the same, and some devices are connected to something else\n"
+	"  --lying          with --fence: some devices are connected to something else\n"
 	"  --enabled        programs also run since the boot of each node, as systemd starts them\n"
 	"  --everywhere     programs run on all nodes, and are promoted where their group is\n"
 	"  --isolated       the kernel ends what programs do with the lease; no watchdog does\n"
@@ -169,6 +169,7 @@ static bool *flag_of(struct options *o, int option)
 	       : option == OPTION_ISOLATED   ? &o->schedule.isolated
 	       : option == OPTION_REACH	     ? &o->schedule.reach
 	       : option == OPTION_LULL	     ? &o->schedule.lull
+	       : option == OPTION_LYING	     ? &o->schedule.lying
 	       : option == OPTION_REGROUP    ? &o->schedule.regroups
 					     : NULL;
 }
@@ -203,9 +204,6 @@ static int take_option(struct options *o, int option)
 		return 0;
 	case OPTION_NO_KERNEL:
 		o->schedule.no_kernel = true;
-		return 0;
-	case OPTION_LYING:
-		o->schedule.lying = o->schedule.fence = true;
 		return 0;
 	case OPTION_FENCE:
 		o->schedule.fence = true;

@@ -453,8 +453,7 @@ static void make(const struct schedule_options *options, struct schedule *ret)
 		replace_draw(ret);
 	if (!options->kernel && !options->sites)
 		fence_draw(ret, options->fence);
-	if (options->lying && ret->fencing)
-		fence_draw_lies(ret);
+	fence_draw_lies(ret, options->lying);
 	if (options->disk ||
 	    (options->volumes && ret->config.n_nodes % 2 == 0 && options->seed % 4 == 0))
 		quorum_draw(ret);

@@ -244,8 +244,8 @@ void replace_draw(struct schedule *s);
 /* kill.c: agents that are killed, and go on. */
 void kill_draw(struct schedule *s);
 /* fence_draw.c: devices, and what they are needed for. */
-/* Makes some of the devices lie, and all of them unverified. */
-void fence_draw_lies(struct schedule *s);
+/* If `wanted`, makes some of the devices lie, and all of them unverified. */
+void fence_draw_lies(struct schedule *s, bool wanted);
 void fence_draw(struct schedule *s, bool only);
 /* One of its patterns, behind all other faults: halves, and what they accept alone. */
 void fence_draw_pattern(struct schedule *s, struct rng *rng);
