@@ -263,7 +263,7 @@ def test_ipmi_late_power_off(bmc):
 def test_ipmi_ignored_power_off(bmc):
     bmc.reset('lie')
     expect(agent('ipmi', action='off', **lan(bmc, power_timeout=8)), 1, 'accepted, but power is on')
-    assert len(bmc.lines('orders')) == 2  # ordered again after 5 s
+    assert len(bmc.lines('orders')) == 1  # a queued second one would cut the booting node
 
 
 def test_ipmi_ignored_reboot_and_shutdown(bmc):
