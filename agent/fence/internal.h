@@ -167,7 +167,7 @@ void fence_job_ended(struct fencing *fencing, struct fence_job *job, uint8_t res
 void fence_job_stepped(struct fence_job *job, const struct fence_step *step);
 void fence_answer_core(struct host *host, uint32_t operation, uint8_t result, const char *text);
 /* Switching on has failed: keeps the reason for the status, and plans another attempt. */
-void fence_on_failed(struct fencing *fencing, uint8_t target, uint8_t level, const char *text);
+void fence_on_failed(struct fencing *fencing, uint8_t node, uint8_t level, const char *text);
 void fence_switch_on(struct fencing *fencing, uint8_t target);
 void fence_look_again(struct fencing *fencing, uint8_t target);
 
