@@ -107,6 +107,8 @@ def test_killed_with_programs(use_cluster):
     use_cluster(c.up())
     owner, w = ready(c)
     c.wait('the program to run', lambda: c.running('app') == [owner])
+    # a start that holdfastd has not seen finish is repeated by its successor
+    c.wait('its start to be recorded', lambda: c.group(owner, 'web')['status'] == 'Online')
     log, since = c.told('app'), w.now()
     kill_and_start(c, owner)
     for n in c.names:
