@@ -51,6 +51,20 @@ enum monitor_doubt {
 	MONITOR_DOUBT_BLIND,   /* it still said "running" */
 };
 
+/* A job of verify.c, and what is to happen when it has ended. */
+enum verify_stage { STAGE_BEFORE, STAGE_AFTER, STAGE_VERIFY, STAGE_PROBE, STAGE_FORGET };
+
+struct verification {
+	enum verify_stage stage;
+	uint32_t job, operation;
+	bool aborted;
+	struct resource_order order; /* STAGE_BEFORE; a reload invalidates its pointers */
+	uint8_t result;		     /* of the driver, as is `text` */
+	char text[EVENT_TEXT_SIZE];
+	bool lost; /* the resource failed while the answer to its start was held back */
+	char lost_text[EVENT_TEXT_SIZE];
+};
+
 struct resources {
 	struct resource_host host;
 	int held_fd;
@@ -58,6 +72,7 @@ struct resources {
 	struct run runs[RESOURCES_MAX];
 	struct service services[RESOURCES_MAX];		   /* by number */
 	struct verification *verifications[RESOURCES_MAX]; /* by number; NULL: none is running */
+	proc_done_fn *verified;				   /* gets the end of each of these jobs */
 	bool leftovers[RESOURCES_MAX];
 	uint8_t doubts[RESOURCES_MAX]; /* enum monitor_doubt, by number */
 	bool said_no_cgroups;
@@ -69,24 +84,32 @@ static inline const struct resource_config *resources_at(const struct resources 
 	return &r->host.config->resources[index];
 }
 
+static inline void *driver_state(const struct resources *r, const struct resource_type *type)
+{
+	for (size_t i = 0; r->host.types[i]; i++)
+		if (r->host.types[i] == type)
+			return r->states[i];
+	return NULL;
+}
+
 /* ---- resources.c ---- */
 struct resource_order resources_order_for(struct resources *r, uint16_t index, uint32_t operation);
 /* Starts or stops it. */
 void resources_run(struct resources *r, struct resource_order *order, uint16_t index);
-/* The part of resources_run() that follows verify_before_start(). */
-void resources_call_driver(struct resources *r, const struct resource_order *order);
-/* Ends an operation with a result that needs no further verification. */
-void resources_finish(struct resources *r, uint32_t operation, uint8_t result, const char *text);
 void resources_kill(struct resources *r, uint16_t index, uint32_t operation);
 void resources_answer(struct resources *r, uint32_t operation, uint8_t result, const char *text);
 void resources_found(struct resources *r, uint16_t index, enum found_state state, const char *text);
 void resources_tell_lost(struct resources *r, uint16_t index, const char *text);
 
 /* ---- verify.c: rules G33 to G35. A result of true means that verify.c has taken over. ---- */
-/* Calls resources_call_driver() once the mounts and addresses of the node are noted. */
+/* Begins the job that notes the mounts and addresses of the node; the driver is called after it. */
 bool verify_before_start(struct resources *r, uint16_t index, const struct resource_order *order);
-/* The driver has answered. Calls resources_finish(), possibly with another result. */
-bool verify_result(struct resources *r, uint16_t index, uint8_t result, const char *text);
+/* The driver has answered. Returns 1 if a job checks the answer, 0 if the answer stands, or -errno
+ * if a stop cannot be verified. */
+int verify_result(struct resources *r, uint16_t index, uint8_t result, const char *text);
+/* A job has ended: returns its verification, with the final result, for the caller to free. NULL:
+ * it was cancelled. */
+struct verification *verify_take(struct resources *r, uint32_t job, const struct proc_end *end);
 /* Ends the job of this operation, which is still answered. */
 bool verify_abort(struct resources *r, uint16_t index, uint32_t operation);
 /* Reports the loss of the resource after the answer to its start, which is still held back. */

@@ -25,10 +25,7 @@ const struct resource_host *resources_host(const struct resources *r)
 
 void *resources_state(const struct resources *r, const struct resource_type *type)
 {
-	for (size_t i = 0; r->host.types[i]; i++)
-		if (r->host.types[i] == type)
-			return r->states[i];
-	return NULL;
+	return driver_state(r, type);
 }
 
 uint16_t resources_number(const struct resources *r, uint16_t index)
@@ -194,7 +191,7 @@ static bool lets_go(const struct resources *r, uint16_t index, uint8_t result)
 	       !resources_at(r, index)->everywhere && resource_lets_go(resources_at(r, index));
 }
 
-void resources_finish(struct resources *r, uint32_t operation, uint8_t result, const char *text)
+static void finish(struct resources *r, uint32_t operation, uint8_t result, const char *text)
 {
 	uint16_t index = run_of(r, operation);
 	char left[EVENT_TEXT_SIZE];
@@ -225,9 +222,15 @@ void resources_finish(struct resources *r, uint32_t operation, uint8_t result, c
 static void ended(struct resources *r, uint32_t operation, uint8_t result, const char *text)
 {
 	uint16_t index = run_of(r, operation);
+	int k = index == UINT16_MAX ? 0 : verify_result(r, index, result, text);
+	char why[EVENT_TEXT_SIZE];
 
-	if (index == UINT16_MAX || !verify_result(r, index, result, text))
-		resources_finish(r, operation, result, text);
+	if (k == 0)
+		finish(r, operation, result, text);
+	if (k >= 0)
+		return;
+	(void)snprintf(why, sizeof why, "the stop cannot be verified: %s", strerror(-k));
+	finish(r, operation, RESOURCE_RESULT_FAILED, why);
 }
 
 void resources_ended(struct resources *r, uint16_t number, bool good, const char *text)
@@ -269,7 +272,7 @@ static void fail(struct resources *r, uint32_t operation, const char *what, int 
 	ended(r, operation, RESOURCE_RESULT_FAILED, text);
 }
 
-void resources_call_driver(struct resources *r, const struct resource_order *order)
+static void call_driver(struct resources *r, const struct resource_order *order)
 {
 	const struct resource_type *type = order->config->type;
 	int k = type->run(order);
@@ -278,6 +281,42 @@ void resources_call_driver(struct resources *r, const struct resource_order *ord
 		fail(r, order->operation, type->cannot[order->stop], k);
 	else if (k == RESOURCE_DONE)
 		ended(r, order->operation, RESOURCE_RESULT_OK, NULL);
+}
+
+/* Calls the driver for a start that has waited for verify_before_start(). */
+static void resume_start(struct resources *r, uint16_t index, const struct resource_order *saved)
+{
+	struct resource_order order = resources_order_for(r, index, saved->operation);
+	struct exec_context context = saved->context;
+
+	context.group = order.context.group;
+	context.resource = order.context.resource;
+	order.context = context;
+	order.role = saved->role;
+	order.proven = saved->proven;
+	call_driver(r, &order);
+}
+
+static void verified(uint32_t job, const struct proc_end *end, void *userdata)
+{
+	_cleanup_free_ struct verification *v = NULL;
+	struct resources *r = userdata;
+	uint16_t index;
+
+	/* The lease may have ended while this process was stalled. The core then cancels the start
+	 * in this turn, before its driver is called. */
+	r->host.turn(r->host.userdata);
+	v = verify_take(r, job, end);
+	index = v ? run_of(r, v->operation) : UINT16_MAX;
+	if (index == UINT16_MAX)
+		return;
+	if (v->stage == STAGE_BEFORE && !v->aborted)
+		resume_start(r, index, &v->order);
+	else
+		finish(r, v->operation, v->result, v->text);
+	if (v->lost)
+		gone(r, index, v->lost_text);
+	r->host.turn(r->host.userdata);
 }
 
 void resources_run(struct resources *r, struct resource_order *order, uint16_t index)
@@ -308,7 +347,7 @@ void resources_run(struct resources *r, struct resource_order *order, uint16_t i
 		return;
 	}
 	if (!verify_before_start(r, index, order))
-		resources_call_driver(r, order);
+		call_driver(r, order);
 }
 
 void resources_kill(struct resources *r, uint16_t index, uint32_t operation)
@@ -707,6 +746,7 @@ int resources_new(const struct resource_host *host, const char *run_directory,
 	if (!r)
 		return -ENOMEM;
 	r->host = *host;
+	r->verified = verified;
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		r->runs[i].number = i;
 	k = r->held_fd = held_open(run_directory);

@@ -23,25 +23,20 @@
 #define VERIFY_US  (20 * USEC_PER_SEC)
 #define WINDOW_US  (60 * USEC_PER_SEC) /* beyond the timeouts, for the restart of holdfastd */
 
-enum stage { STAGE_BEFORE, STAGE_AFTER, STAGE_VERIFY, STAGE_PROBE, STAGE_FORGET };
-
-struct verification {
-	enum stage stage;
-	uint32_t job, operation;
-	bool aborted;
-	struct resource_order order; /* STAGE_BEFORE; a reload invalidates its pointers */
-	uint8_t result;		     /* of the driver, as is `text` */
-	char text[EVENT_TEXT_SIZE];
-	bool lost; /* the resource failed while the answer to its start was held back */
-	char lost_text[EVENT_TEXT_SIZE];
-};
-
 static struct verification **slot_of(struct resources *r, uint16_t index)
 {
 	return &r->verifications[r->runs[index].number];
 }
 
 /* ---- arguments ---- */
+
+static const char *mount_point_of(const struct resource_config *config)
+{
+	for (const struct config_key *key = config->type->keys; key->name; key++)
+		if (strcmp(key->name, "mount_point") == 0)
+			return *(char *const *)((const char *)config->own + key->offset);
+	return NULL;
+}
 
 static bool is_declaration(const char *option)
 {
@@ -52,7 +47,7 @@ static bool is_declaration(const char *option)
 /* Adds the mount points and addresses that `config` declares, one a line. */
 static void print_declared(const struct resource_config *config, FILE *out)
 {
-	const char *point = config_mount_point(config);
+	const char *point = mount_point_of(config);
 	struct env_builder b = env_begin(NULL);
 	char text[INET6_ADDRSTRLEN];
 	char **options;
@@ -86,7 +81,7 @@ static void add_others(const struct config *config, uint16_t index, struct env_b
 }
 
 /* Returns NULL on -ENOMEM. *ret_declares: the resource has a declared footprint. */
-static char **make_arguments(struct resources *r, uint16_t index, enum stage stage,
+static char **make_arguments(struct resources *r, uint16_t index, enum verify_stage stage,
 			     bool *ret_declares)
 {
 	static const char *const actions[] = {"before", "after", "verify", "probe", "forget"};
@@ -102,7 +97,7 @@ static char **make_arguments(struct resources *r, uint16_t index, enum stage sta
 	first = b.n;
 	/* A demoted instance keeps running, and with it what the resource declares. */
 	if (stage != STAGE_VERIFY || !r->runs[index].role)
-		resource->type->footprint(resource, resources_state(r, resource->type), &b);
+		resource->type->footprint(resource, driver_state(r, resource->type), &b);
 	for (size_t i = first; !b.failed && i < b.n; i++)
 		*ret_declares |= is_declaration(b.env[i]);
 	env_add(&b, "window=%" PRIu64,
@@ -116,26 +111,13 @@ static char **make_arguments(struct resources *r, uint16_t index, enum stage sta
 
 /* ---- the end of a stage ---- */
 
-static void start_driver(struct resources *r, uint16_t index, const struct resource_order *saved)
-{
-	struct resource_order order = resources_order_for(r, index, saved->operation);
-	struct exec_context context = saved->context;
-
-	context.group = order.context.group;
-	context.resource = order.context.resource;
-	order.context = context;
-	order.role = saved->role;
-	order.proven = saved->proven;
-	resources_call_driver(r, &order);
-}
-
 /* A stop that cannot be verified has failed. */
 static void judge_stop(struct verification *v, const struct proc_end *end)
 {
 	bool present = end->how == PROC_EXITED && end->code == FOOTPRINT_PRESENT && end->told;
 
-	v->result = end->how == PROC_EXITED && end->code == 0 ? RESOURCE_RESULT_OK
-							      : resource_result_of(end);
+	if (end->how != PROC_EXITED || end->code != 0)
+		v->result = end->cut ? RESOURCE_RESULT_TIMEOUT : RESOURCE_RESULT_FAILED;
 	if (present || (v->result == RESOURCE_RESULT_OK && end->told))
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 	else if (v->result != RESOURCE_RESULT_OK)
@@ -143,50 +125,35 @@ static void judge_stop(struct verification *v, const struct proc_end *end)
 			       end->cut ? "the check did not finish in time" : end->text);
 }
 
-static void finish(struct resources *r, uint16_t index, struct verification *v,
-		   const struct proc_end *end)
+static void judge(const struct resource_config *config, struct verification *v,
+		  const struct proc_end *end)
 {
-	uint16_t number = r->runs[index].number;
-
 	if (v->stage == STAGE_VERIFY) {
 		judge_stop(v, end);
 	} else if (v->stage == STAGE_PROBE && end->how == PROC_EXITED &&
 		   end->code == FOOTPRINT_PRESENT) {
 		v->result = RESOURCE_RESULT_OK;
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
+	} else if (v->stage == STAGE_BEFORE && v->aborted) {
+		v->result = RESOURCE_RESULT_TIMEOUT;
+		(void)snprintf(v->text, sizeof v->text, "it was cancelled before it began");
 	} else if (!proc_is_good(end) && !v->aborted) {
 		log_warning("cannot inspect the mounts and addresses of resource %s: %s",
-			    resources_at(r, index)->name, end->text);
+			    config->name, end->text);
 	}
-	if (v->stage != STAGE_BEFORE)
-		resources_finish(r, v->operation, v->result, v->text);
-	else if (v->aborted)
-		resources_finish(r, v->operation, RESOURCE_RESULT_TIMEOUT,
-				 "it was cancelled before it began");
-	else
-		start_driver(r, index, &v->order);
-	if (v->lost)
-		resources_lost(r, number, v->lost_text);
 }
 
-static void job_done(uint32_t job, const struct proc_end *end, void *userdata)
+struct verification *verify_take(struct resources *r, uint32_t job, const struct proc_end *end)
 {
-	struct resources *r = userdata;
-
-	/* The lease may have ended while this process was stalled. The core then cancels the start
-	 * in this turn, before its driver is called. */
-	r->host.turn(r->host.userdata);
 	for (uint16_t i = 0; i < r->host.config->n_resources; i++) {
-		_cleanup_free_ struct verification *v = NULL;
+		struct verification **slot = slot_of(r, i);
 
-		if (!*slot_of(r, i) || (*slot_of(r, i))->job != job)
+		if (!*slot || (*slot)->job != job)
 			continue;
-		v = TAKE_PTR(*slot_of(r, i));
-		if (r->runs[i].operation == v->operation)
-			finish(r, i, v, end);
-		r->host.turn(r->host.userdata);
-		return;
+		judge(resources_at(r, i), *slot, end);
+		return TAKE_PTR(*slot);
 	}
+	return NULL;
 }
 
 /* ---- the beginning of a stage ---- */
@@ -208,7 +175,7 @@ static int begin(struct resources *r, uint16_t index, const struct verification 
 	int k = v && argv ? 0 : -ENOMEM;
 
 	if (k == 0 && (wanted->stage != STAGE_PROBE || declares))
-		k = proc_job_run(r->host.jobs, &program, job_done, r);
+		k = proc_job_run(r->host.jobs, &program, r->verified, r);
 	(void)exec_env_free(argv);
 	if (k <= 0)
 		return k;
@@ -235,7 +202,7 @@ bool verify_before_start(struct resources *r, uint16_t index, const struct resou
 	return !order->stop && is_observed(r, index) && begin(r, index, &v) > 0;
 }
 
-bool verify_result(struct resources *r, uint16_t index, uint8_t result, const char *text)
+int verify_result(struct resources *r, uint16_t index, uint8_t result, const char *text)
 {
 	const struct resource_config *config = resources_at(r, index);
 	const struct run *run = &r->runs[index];
@@ -243,7 +210,7 @@ bool verify_result(struct resources *r, uint16_t index, uint8_t result, const ch
 	int k;
 
 	if (!config->type->footprint)
-		return false;
+		return 0;
 	(void)snprintf(v.text, sizeof v.text, "%s", text ? text : "");
 	if (run->operation & OPERATION_LOOK) {
 		/* Of a resource that we have started, "not running" is a failure, and a stop
@@ -253,18 +220,14 @@ bool verify_result(struct resources *r, uint16_t index, uint8_t result, const ch
 		       !held_is_marked(r->held_fd, config->name) && begin(r, index, &v) > 0;
 	}
 	if (result != RESOURCE_RESULT_OK)
-		return false;
+		return 0;
 	if (!run->stop && !run->demote) {
 		v.stage = STAGE_AFTER;
 		return is_observed(r, index) && begin(r, index, &v) > 0;
 	}
 	v.stage = config->verify_stop ? STAGE_VERIFY : STAGE_FORGET;
 	k = begin(r, index, &v);
-	if (k >= 0 || !config->verify_stop)
-		return k > 0;
-	(void)snprintf(v.text, sizeof v.text, "the stop cannot be verified: %s", strerror(-k));
-	resources_finish(r, run->operation, RESOURCE_RESULT_FAILED, v.text);
-	return true;
+	return k < 0 && !config->verify_stop ? 0 : k;
 }
 
 bool verify_abort(struct resources *r, uint16_t index, uint32_t operation)
