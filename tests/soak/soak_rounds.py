@@ -114,7 +114,7 @@ class Round:
                                       + self.rig.command(node, *advice))
 
     def recover(self):
-        oracles, start, was_served = self.oracles, time.monotonic(), False
+        oracles, start, was_served, noted = self.oracles, time.monotonic(), False, None
         while not oracles.violations:
             elapsed = time.monotonic() - start
             oracles.check_status(wait_briefly)
@@ -127,6 +127,9 @@ class Round:
                 if is_served and not complaints:
                     return
                 if elapsed > OPERATOR_DELAY:
+                    if complaints != noted:
+                        oracles.note(f'status: {complaints}')
+                    noted = complaints
                     self.operate(statuses)
                 if not is_served and elapsed > (HEALTHY_LIMIT if was_served else SERVICE_LIMIT):
                     oracles.violated('no-recovery', f'no service after {elapsed:.0f} s: '
