@@ -53,6 +53,9 @@ enum hb_refusal lan_take_answer(struct hb_lan *lan, uint8_t node, const struct l
 	    ha_time_since(a->now, a->at) > lan->timeout_us)
 		return HB_REFUSED_STALE;
 	path->stats.answers++;
+	/* The probes that were sent before the peer's programs were attached say nothing. */
+	if (answer.from_incarnation != path->answer.from_incarnation)
+		path->loss = (struct probe_loss){0};
 	path->loss.pending = false;
 	path->answer = answer;
 	lan->peer[node].answers |= (uint8_t)(1U << a->link);

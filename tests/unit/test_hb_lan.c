@@ -542,6 +542,27 @@ LAN_TEST(answers)
 		assert_int_equal(hb_lan_refused(net->lan, (enum hb_refusal)r), 0);
 }
 
+/* Sends nine probes and answers the last one, on link 0 only. */
+static void answer_one_of_nine(struct net *net)
+{
+	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
+
+	for (unsigned int i = 0; i < 9; i++)
+		probe_and_answer(net, data);
+	net_put(net, 1, 0, data[0], HB_PROBE_BYTES);
+	assert_int_equal(net_receive_all(net).answers[1][0], 1);
+}
+
+/* Rule D10. Probes that were sent before the peer's kernel first answered are no loss. */
+LAN_TEST(lossy)
+{
+	hb_lan_set_timing(net->lan, 3600 * USEC_PER_SEC, 80);
+	answer_one_of_nine(net);
+	assert_false(net_stats(net, 1, 0).lossy);
+	answer_one_of_nine(net);
+	assert_true(net_stats(net, 1, 0).lossy);
+}
+
 /* Of many that wait, the newest of each link. */
 LAN_TEST(answers_bounded)
 {
