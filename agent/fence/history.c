@@ -77,3 +77,12 @@ const struct fence_record *fencing_record(const struct fencing *fencing, size_t 
 					   FENCE_HISTORY_MAX]
 		       : NULL;
 }
+
+void fence_job_add_step(struct fence_job *job, const struct fence_step *step)
+{
+	if (job->n_steps == FENCE_JOB_STEPS_MAX) /* many readings: the newest in the place of one */
+		job->n_steps--;
+	job->steps[job->n_steps++] = *step;
+	if (job->order.step)
+		job->order.step(step, job->order.userdata);
+}

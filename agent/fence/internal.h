@@ -5,8 +5,9 @@
 #include "agent/fence/fence.h"
 #include "agent/fence/ledger.h"
 
-#define FENCE_HISTORY_MAX   100
-#define FENCE_JOB_STEPS_MAX 48 /* kept of one run; the first ones and the newest */
+#define FENCE_HISTORY_MAX     100
+#define FENCE_JOB_STEPS_MAX   48 /* kept of one run; the first ones and the newest */
+#define FENCE_RESEND_FIRST_US (100 * USEC_PER_MSEC) /* of a report that is not acknowledged */
 
 enum fence_job_kind {
 	FENCE_JOB_CORE, /* CORE_ACTION_FENCE */
@@ -129,6 +130,7 @@ struct fencing {
 	struct hb_lan *lan; /* this and `files` are NULL before fencing_start() */
 	struct files *files;
 	struct fence_job *jobs;
+	void (*job_ended)(struct fencing *fencing, struct fence_job *job, uint8_t result);
 
 	size_t n_devices;
 	struct fence_device *devices;
@@ -156,7 +158,6 @@ struct fencing {
 _must_check_ int fence_job_start(struct fencing *fencing, const struct fence_job *job);
 void fence_job_free(struct fencing *fencing, struct fence_job *job);
 struct fence_job *fence_job_find(const struct fencing *fencing, uint8_t target);
-void fence_job_add_step(struct fence_job *job, const struct fence_step *step);
 /* Ends the jobs whose process has finished and that no longer wait for a heartbeat. */
 void fence_job_settle(struct fencing *fencing, ha_time now);
 /* An order, of whatever kind, is being carried out. */
@@ -164,7 +165,6 @@ bool fence_job_find_order(const struct fencing *fencing);
 
 /* orders.c: the process of a job has ended; its `end` is filled in whatever happened. */
 void fence_job_ended(struct fencing *fencing, struct fence_job *job, uint8_t result);
-void fence_job_stepped(struct fence_job *job, const struct fence_step *step);
 void fence_answer_core(struct host *host, uint32_t operation, uint8_t result, const char *text);
 /* Switching on has failed: keeps the reason for the status, and plans another attempt. */
 void fence_on_failed(struct fencing *fencing, uint8_t node, uint8_t level, const char *text);
@@ -177,6 +177,10 @@ void fence_check_ended(struct fencing *fencing, struct fence_job *job);
 /* An order begins: nothing is checked meanwhile. */
 void fence_check_stop(struct fencing *fencing);
 
+/* devices.c */
+_must_check_ int fence_devices_rebuild(struct fencing *fencing);
+enum fence_check fence_check_result(const struct fencing *fencing, uint8_t target);
+void fence_share_changed(struct fencing *fencing);
 /* Takes the state of the devices of the job's level from its steps. */
 void fence_check_judge(struct fencing *fencing, const struct fence_job *job);
 /* Tells the core the result of the checks of `target`, and its unverified levels. */
@@ -185,11 +189,11 @@ void fence_check_soon(struct fencing *fencing, uint8_t target);
 /* Device `i` of a level, which must exist. */
 struct fence_device *fence_device_at(const struct fencing *fencing, uint8_t target, uint8_t level,
 				     uint8_t i);
-
-/* verify.c */
 enum fence_verification fence_level_grade(const struct fencing *fencing, uint8_t target,
 					  uint8_t level);
 uint8_t fence_unverified_levels(const struct fencing *fencing, uint8_t target); /* bit by level */
+
+/* verify.c */
 bool fence_peer_is_heard(const struct fencing *fencing, uint8_t node, struct core_peer_info *ret);
 /* The node runs a group or is about to; *ret_group is the first one. */
 bool fence_runs_group(const struct fencing *fencing, uint8_t node, uint16_t *ret_group);
@@ -207,7 +211,6 @@ bool fence_verify_waits(const struct fencing *fencing, const struct fence_job *j
 void fence_verify_ended(struct fencing *fencing, struct fence_job *job);
 
 /* share.c */
-void fence_share_changed(struct fencing *fencing);
 void fence_share_send(struct fencing *fencing, ha_time now);
 void fence_share_take_tests(struct fencing *fencing, uint8_t from);
 
@@ -223,6 +226,7 @@ bool fence_power_test_switches(const struct fencing *fencing, uint8_t target);
 bool fence_power_test_holds(struct fencing *fencing, const struct core_action *action);
 
 /* history.c */
+void fence_job_add_step(struct fence_job *job, const struct fence_step *step);
 void fence_history_add(struct fencing *fencing, const struct fence_job *job);
 void fence_history_done(struct fencing *fencing);
 

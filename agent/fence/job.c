@@ -21,14 +21,6 @@
 
 /* ---- lines ---- */
 
-void fence_job_add_step(struct fence_job *job, const struct fence_step *step)
-{
-	if (job->n_steps == FENCE_JOB_STEPS_MAX) /* many readings: the newest in the place of one */
-		job->n_steps--;
-	job->steps[job->n_steps++] = *step;
-	fence_job_stepped(job, step);
-}
-
 static void take_line(struct fence_job *job)
 {
 	struct fence_line line;
@@ -241,7 +233,7 @@ static bool settle(struct fencing *fencing, struct fence_job *job, ha_time now)
 		return false;
 	}
 	fence_verify_ended(fencing, job);
-	fence_job_ended(fencing, job, job->result);
+	fencing->job_ended(fencing, job, job->result);
 	fence_job_free(fencing, job);
 	return true;
 }

@@ -29,6 +29,7 @@ int fencing_new(struct host *host, struct fencing **ret)
 	if (!fencing)
 		return -ENOMEM;
 	fencing->host = host;
+	fencing->job_ended = fence_job_ended;
 	fencing->peers_at = fencing->settle_at = fencing->power_test.due = HA_TIME_NEVER;
 	fencing->share_at = fencing->save_at = HA_TIME_NEVER;
 	fencing->jitter = (uint32_t)getpid() * 2654435761U + host->self;
@@ -633,12 +634,6 @@ static void look_ended(struct fencing *fencing, const struct fence_job *job)
 }
 
 /* ---- ends ---- */
-
-void fence_job_stepped(struct fence_job *job, const struct fence_step *step)
-{
-	if (job->order.step)
-		job->order.step(step, job->order.userdata);
-}
 
 void fence_job_ended(struct fencing *fencing, struct fence_job *job, uint8_t result)
 {

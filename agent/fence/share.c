@@ -12,8 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#define RESEND_FIRST_US (100 * USEC_PER_MSEC)
-#define RESEND_MOST_US	(5 * USEC_PER_SEC) /* an older version never acknowledges */
+#define RESEND_MOST_US (5 * USEC_PER_SEC) /* an older version never acknowledges */
 
 _Static_assert(FENCE_REPORT_SIZE <= HB_BLOB_MAX, "a report fits into one datagram");
 
@@ -76,12 +75,6 @@ static void send_report(struct fencing *fencing, uint8_t node, struct fence_repo
 	report->wants_reply = fencing->peers[node].acknowledged != report->digest;
 	report->acknowledges = fencing->peers[node].report.digest;
 	hb_lan_send_blob(fencing->lan, node, data, fence_report_encode(report, data), clock_boot());
-}
-
-void fence_share_changed(struct fencing *fencing)
-{
-	fencing->share_at = clock_boot();
-	fencing->resend_us = RESEND_FIRST_US;
 }
 
 void fence_share_send(struct fencing *fencing, ha_time now)
@@ -161,8 +154,8 @@ bool fencing_receive(struct fencing *fencing, uint8_t from, const void *data, si
 	if (peer->report.wants_reply)
 		send_report(fencing, from, &report);
 	if (peer->acknowledged != report.digest)
-		fencing->share_at =
-			ha_time_min(fencing->share_at, ha_time_add(clock_boot(), RESEND_FIRST_US));
+		fencing->share_at = ha_time_min(fencing->share_at,
+						ha_time_add(clock_boot(), FENCE_RESEND_FIRST_US));
 	return true;
 }
 

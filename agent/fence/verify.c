@@ -24,22 +24,6 @@
 
 /* ---- questions ---- */
 
-enum fence_verification fence_level_grade(const struct fencing *fencing, uint8_t target,
-					  uint8_t level)
-{
-	return fence_evidence_grade(&fencing->targets[target].levels[level].evidence);
-}
-
-uint8_t fence_unverified_levels(const struct fencing *fencing, uint8_t target)
-{
-	unsigned int mask = 0;
-
-	for (uint8_t l = 0; l < fencing->host->config->nodes[target].n_fence_levels; l++)
-		if (!fence_is_trusted(fence_level_grade(fencing, target, l)))
-			mask |= 1U << l;
-	return (uint8_t)mask;
-}
-
 bool fence_peer_is_heard(const struct fencing *fencing, uint8_t node, struct core_peer_info *ret)
 {
 	core_peer_info(fencing->host->core, node, clock_boot(), ret);
