@@ -70,6 +70,7 @@ struct agent {
 	struct power power;
 	struct channel_process *channel;
 	struct arbiters *arbiters;
+	struct mac_list macs; /* as last reported to the core */
 	struct disk_link *disk;
 	struct volumes *volumes;
 	struct databases *databases;
@@ -152,6 +153,8 @@ void swap_find_warnings(struct agent *agent, bool log);
 int resource_new(struct agent *agent);
 /* Resources with a check of their own are checked from now on if they are online, else not. */
 void resource_watch(struct agent *agent);
+/* Tells the core with which hardware addresses this node answers, if that has changed (A8). */
+void resource_report_macs(struct agent *agent);
 /* Tells the core what runs here, and what of it should not, or does not any more (rule G22). */
 void resource_look(struct agent *agent);
 /* True: it is a loss in maintenance mode, which the core is not told of. A person may have stopped

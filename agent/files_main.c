@@ -120,6 +120,7 @@ static void try_deciders(const struct config *config, unsigned int deciders,
 	char why[ETCD_TEXT_SIZE];
 	size_t known;
 
+	config_check_probes(config, report);
 	if (deciders & DECIDER_ARBITER)
 		config_try_arbiters(config, true, report);
 	if (deciders & DECIDER_ETCD && !etcd_answers(config, why))

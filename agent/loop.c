@@ -280,6 +280,9 @@ static void carry_out(struct agent *agent, const struct core_action *action, ha_
 	case CORE_ACTION_ASK:
 		resources_ask(agent->resources, action);
 		break;
+	case CORE_ACTION_PING:
+		arbiters_ping(agent->arbiters, action->ping.operation);
+		break;
 	case CORE_ACTION_DISK:
 		disk_link_round(agent->disk, action);
 		break;

@@ -113,6 +113,24 @@ static bool holds(pid_t process, char why[static EVENT_TEXT_SIZE], void *userdat
 }
 
 /* Whether groups can run here may have changed (rule G16). */
+void resource_report_macs(struct agent *agent)
+{
+	const struct config *config = agent->host.config;
+	struct core_event event = {.type = CORE_EVENT_MACS};
+	bool complete = config_has_arbiter(config);
+
+	for (uint16_t i = 0; complete && i < config->n_resources; i++)
+		if (config->resources[i].fip)
+			complete =
+				net_fip_add_mac(agent->net, config->resources[i].fip, &event.macs);
+	if (!complete) /* with a part of them, the peer would take this node for a third machine */
+		event.macs = (struct mac_list){0};
+	if (memcmp(&event.macs, &agent->macs, sizeof agent->macs) == 0)
+		return;
+	agent->macs = event.macs;
+	agent->host.post(&agent->host, &event);
+}
+
 static void network_changed(bool addresses, void *userdata)
 {
 	struct agent *agent = userdata;
@@ -122,6 +140,7 @@ static void network_changed(bool addresses, void *userdata)
 		conflicts_look(&agent->obstacles.conflicts); /* one more may be ours */
 	}
 	obstacles_changed(&agent->obstacles, clock_boot());
+	resource_report_macs(agent);
 }
 
 int resource_new(struct agent *agent)

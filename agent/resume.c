@@ -35,6 +35,8 @@
  * without its value; a renamed field never is. Empty the list when MEANING is raised.
  */
 static const char *const dropped[] = {
+	"groups[].ask.since", /* probes begin again after a restart */
+	"groups[].ask.claim",
 	NULL,
 };
 

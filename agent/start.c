@@ -410,6 +410,7 @@ static int begin(struct agent *agent, const struct durable_state *state)
 		agent->host.post(&agent->host,
 				 &(struct core_event){.type = CORE_EVENT_STAY_STOPPED});
 	fencing_start(agent->fencing, agent->lan, agent->files);
+	resource_report_macs(agent);
 	return 0;
 }
 

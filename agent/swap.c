@@ -144,6 +144,7 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
 	volumes_reload(agent->volumes);
 	databases_reload(agent->databases);
 	arbiters_reload(agent->arbiters);
+	resource_report_macs(agent);
 	fencing_reload(agent->fencing);
 	roles_reload(&agent->roles, old);
 	(void)config_free(old);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What the numbers of a configuration add up to when a node is lost (protocol.md D3, V3, Q1). */
 #include "config/internal.h"
+#include "include/pair.h"
 #include "include/resource.h"
 #include "util/parse.h"
 
@@ -103,19 +104,31 @@ static bool every_group_has_address(const struct config *config)
 	return true;
 }
 
+/* Rules A5, A6: `rounds` probe rounds, of which the last one is the claim, and at least a lease. */
+static uint64_t probing_us(const struct timing_config *t, uint64_t lease, uint64_t rounds)
+{
+	uint64_t round = pair_round_us(t->timeout_us), claim = MAX(round, t->interval_us);
+	uint64_t before = lease > claim ? (lease - claim + round - 1) / round : 0;
+
+	return MAX(rounds - 1, before) * round + claim;
+}
+
 /*
- * Rule A9: a lease in which nobody else is heard or answers, from the first heartbeat that is
- * missing. At worst only the other node notices the silence, and says so a timeout later.
+ * Rule A9: probing begins with the first heartbeat that is overdue. At worst only the other node
+ * notices the silence, and says so a timeout later.
  */
 static void arbiter_times(const struct config *config, uint64_t lease, struct config_times *times)
 {
 	const struct timing_config *t = &config->timing;
+	uint64_t probing = probing_us(t, lease, PAIR_ROUNDS_CLEAN);
+	uint64_t sweep = MAX(PAIR_ROUNDS_CLEAN, PAIR_ROUNDS_A_GROUP * config->n_groups);
 	uint64_t noticed = every_group_has_address(config) ? 0 : t->timeout_us; /* rule A5 */
 
-	times->lease.best_us = noticed + lease + t->interval_us / 4;
-	times->lease.typical_us = noticed + lease + t->interval_us;
-	times->lease.worst_us = t->timeout_us + lease + 2 * t->interval_us;
-	times->alone_us = t->startup_wait_us + times->lease.worst_us + t->interval_us;
+	times->lease.best_us = noticed + probing + t->interval_us / 4;
+	times->lease.typical_us = noticed + probing + t->interval_us * 3 / 4;
+	times->lease.worst_us = t->timeout_us + probing + 2 * t->interval_us;
+	times->alone_us = t->startup_wait_us + t->timeout_us + probing_us(t, lease, sweep) +
+			  3 * t->interval_us;
 }
 
 void config_times(const struct config *config, struct config_times *ret)
@@ -201,9 +214,8 @@ static void print_loss(const struct config *config, const struct config_times *t
 		print_line("its first fencing level has confirmed it off", &times->fenced, out);
 		print_line("or its last level, if all others fail", &times->last, out);
 	} else {
-		print_line(config_has_arbiter(config)
-				   ? "nobody has answered for its IPs for a lease"
-				   : "its lease has expired",
+		print_line(config_has_arbiter(config) ? "probes for its IPs have gone unanswered"
+						      : "its lease has expired",
 			   &times->lease, out);
 	}
 	print_line("its groups start on other nodes", &times->takeover, out);

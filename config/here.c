@@ -11,6 +11,7 @@
 #include <ifaddrs.h>
 #include <limits.h>
 #include <linux/bpf.h>
+#include <net/if.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
@@ -128,6 +129,43 @@ void config_try_arbiters(const struct config *config, bool must_answer,
 				    "cluster: no arbiter answers the pings of this node, so "
 				    "its groups would stop when the other node fails. Correct "
 				    "the address in arbiter");
+}
+
+/* An interface that this machine lacks may be one with neighbours on the nodes. */
+static bool can_be_probed(const struct ifaddrs *all, const struct net_fip_config *fip)
+{
+	for (const struct ifaddrs *i = all; i; i = i->ifa_next)
+		if (strcmp(i->ifa_name, fip->interface) == 0)
+			return !(i->ifa_flags & (IFF_LOOPBACK | IFF_NOARP | IFF_POINTOPOINT));
+	return true;
+}
+
+void config_check_probes(const struct config *config, struct config_report *report)
+{
+	struct ifaddrs *all;
+
+	if (!config_has_arbiter(config) || getifaddrs(&all) < 0)
+		return;
+	for (uint16_t g = 0; g < config->n_groups; g++) {
+		const struct resource_config *last = NULL;
+		bool any = false;
+
+		for (uint16_t i = 0; i < config->n_resources; i++) {
+			if (config->resources[i].group != g || !config->resources[i].fip)
+				continue;
+			last = &config->resources[i];
+			any |= can_be_probed(all, last->fip);
+		}
+		if (last && !any)
+			config_report_error(
+				report, last->line,
+				"group \"%s\": none of its floating IPs can be probed, because "
+				"interface %s uses neither ARP nor neighbour discovery. With an "
+				"arbiter, the group would never fail over. Add a floating IP on an "
+				"Ethernet interface, or use a witness, a quorum disk or fencing",
+				config->groups[g].name, last->fip->interface);
+	}
+	freeifaddrs(all);
 }
 
 /* ---- files that values name ---- */

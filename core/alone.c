@@ -5,6 +5,9 @@
  * network: ask.c asks who answers for floating IPs.
  */
 #include "core/internal.h"
+#include "include/pair.h"
+
+#define STEADY_TIMEOUTS 4 /* of replies without a break, after which an arbiter counts as back */
 
 static const struct peer *other_node(const struct core *c)
 {
@@ -20,13 +23,104 @@ static bool is_confirmed_off(const struct core *c)
 	       other->echo_incarnation <= other->fenced_incarnation;
 }
 
-/* The other node has said that it stops, and nothing of a later life was heard. */
-static bool has_left(const struct peer *other)
+void alone_confirmed(struct core *c)
 {
+	c->pair.confirmed_lease = c->lease_number + !c->lease_valid;
+	c->pair.arbiter_is_back = false;
+}
+
+/*
+ * Rule A13. Once this node has lost its lease, a peer that was switched on again may have taken
+ * over unheard. Replies count again from then on.
+ */
+bool alone_ignores_replies(const struct core *c)
+{
+	return c->cfg.arbiter && is_confirmed_off(c) && c->lease_number <= c->pair.confirmed_lease;
+}
+
+/* The peer has told this incarnation that it stops, and nothing of a later life was heard. */
+bool alone_peer_has_left(const struct core *c)
+{
+	const struct peer *other = other_node(c);
+
 	return other->verified && other->left_incarnation &&
 	       other->left_incarnation == other->head.incarnation &&
-	       other->echo_incarnation <= other->left_incarnation;
+	       other->echo_incarnation <= other->left_incarnation &&
+	       other->head.peer[c->self].incarnation == own(c)->incarnation;
 }
+
+/* Rules A12, A13. */
+static bool needs_no_arbiter(const struct core *c)
+{
+	return alone_peer_has_left(c) || (is_confirmed_off(c) && !c->pair.arbiter_is_back);
+}
+
+bool alone_receives_peer(const struct core *c)
+{
+	const struct peer *other = other_node(c);
+
+	return other->heard || (other->echo_incarnation &&
+				ha_time_since(c->now, other->echo_received) < own(c)->timeout_us);
+}
+
+/* ---- a clean stop (rule A12) ---- */
+
+static bool is_leaving(const struct core *c)
+{
+	return own(c)->mode == NODE_MODE_STOPPING || own(c)->mode == NODE_MODE_STOPPED;
+}
+
+bool alone_awaits_peer(const struct core *c)
+{
+	return c->cfg.arbiter && c->pair.stop_mark && !is_leaving(c);
+}
+
+bool alone_may_announce_stop(const struct core *c)
+{
+	return !c->cfg.arbiter || alone_peer_has_left(c) ||
+	       (c->pair.stop_mark && c->pair.stop_mark_stored);
+}
+
+bool alone_stop_mark_is_pending(const struct core *c)
+{
+	return c->cfg.arbiter && !own(c)->store_failed &&
+	       (c->pair.stop_mark != c->pair.stop_mark_stored ||
+		c->pair.stop_mark != c->pair.stop_mark_in_flight);
+}
+
+/* Whether the peer may be running without an arbiter because this node has stopped. */
+static bool needs_stop_mark(const struct core *c)
+{
+	const struct peer *other;
+
+	if (!c->cfg.arbiter || alone_peer_has_left(c))
+		return false;
+	other = other_node(c);
+	if (is_leaving(c))
+		return c->pair.stop_mark || alone_receives_peer(c);
+	return c->pair.stop_mark && !is_confirmed_off(c) &&
+	       !(other->verified && other->head.peer[c->self].incarnation == own(c)->incarnation);
+}
+
+static void update_stop_mark(struct core *c)
+{
+	if (c->pair.stop_mark != needs_stop_mark(c)) {
+		c->pair.stop_mark = !c->pair.stop_mark;
+		todo(c, TODO_PERSIST | TODO_AGAIN);
+	}
+	if (!alone_awaits_peer(c)) {
+		c->pair.awaits_since = HA_TIME_ZERO;
+		c->pair.awaits_logged = false;
+	} else if (!c->pair.awaits_since.us) {
+		c->pair.awaits_since = c->now;
+	} else if (!c->pair.awaits_logged &&
+		   ha_time_since(c->now, c->pair.awaits_since) >= c->cfg.startup_wait_us) {
+		c->pair.awaits_logged = true;
+		core_say(c, EVENT_AWAITING_PEER, core_other(c));
+	}
+}
+
+/* ---- doing without the peer (rule A3) ---- */
 
 /* The other node is heard, and says itself that it holds nothing and has no view: it hears nobody,
  * or waits. */
@@ -44,22 +138,31 @@ static bool is_reached(const struct core *c)
 	return c->arbiter_asked.us && ha_time_since(c->now, c->arbiter_asked) < own(c)->timeout_us;
 }
 
+void alone_arbiter_replied(struct core *c, const struct core_event *event)
+{
+	if (!is_reached(c))
+		c->pair.reached_since = event->arbiter.asked;
+	c->arbiter_asked = ha_time_max(c->arbiter_asked, event->arbiter.asked);
+	if (ha_time_since(c->arbiter_asked, c->pair.reached_since) >=
+	    STEADY_TIMEOUTS * c->cfg.timeout_us)
+		c->pair.arbiter_is_back = true;
+}
+
 /* Rule A3. */
 bool alone_is_enough(const struct core *c)
 {
 	const struct peer *other;
 
-	if (!c->cfg.arbiter || c->cluster.regroups) /* rule J4 */
+	if (!c->cfg.arbiter || c->cluster.regroups || alone_awaits_peer(c)) /* rules J4, A12 */
 		return false;
 	other = other_node(c);
-	return has_left(other) || is_confirmed_off(c) ||
-	       (is_reached(c) && (!other->heard || is_idle(other)));
+	return needs_no_arbiter(c) || (is_reached(c) && (!other->heard || is_idle(other)));
 }
 
-/* The peer is known to be stopped or off. */
-static bool needs_no_arbiter(const struct core *c)
+/* Rule A13: after a confirmation the lease stays long, but only for as long as the arbiter answers. */
+static bool has_long_lease(const struct core *c)
 {
-	return has_left(other_node(c)) || is_confirmed_off(c);
+	return needs_no_arbiter(c) || (is_confirmed_off(c) && is_reached(c));
 }
 
 /* A lease that needs no arbiter has nobody to renew it during a restart of holdfastd, and nobody
@@ -75,7 +178,7 @@ static uint64_t unattended_lease_us(const struct core *c)
  * therefore cut back in the step that first hears the peer, before a heartbeat says so (K16a). */
 ha_time alone_lease_limit(const struct core *c)
 {
-	if (!c->cfg.arbiter || (needs_no_arbiter(c) && !c->cluster.regroups))
+	if (!c->cfg.arbiter || (has_long_lease(c) && !c->cluster.regroups))
 		return HA_TIME_NEVER;
 	return ha_time_max(c->quorum_until, ha_time_add(c->now, own(c)->lease_us));
 }
@@ -93,7 +196,7 @@ ha_time alone_until(const struct core *c)
 
 	if (!c->cfg.arbiter || c->cluster.regroups)
 		return HA_TIME_ZERO;
-	if (needs_no_arbiter(c))
+	if (has_long_lease(c))
 		return ha_time_add(c->now, unattended_lease_us(c));
 	if (!from.us || ha_time_reached(ha_time_add(from, own(c)->lease_us), c->now))
 		return HA_TIME_ZERO;
@@ -157,7 +260,8 @@ static uint64_t overdue_left(const struct core *c)
  */
 static bool counts_already(const struct core *c)
 {
-	if (!c->cfg.arbiter || c->cluster.regroups || !is_reached(c) || overdue_left(c))
+	if (!c->cfg.arbiter || c->cluster.regroups || alone_awaits_peer(c) || !is_reached(c) ||
+	    overdue_left(c))
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (!alone_has_address(c, g))
@@ -165,12 +269,22 @@ static bool counts_already(const struct core *c)
 	return true;
 }
 
+/* The peer is heard, but the two do not share a view: each may have started groups by itself. */
+static bool is_apart(const struct core *c)
+{
+	return other_node(c)->heard &&
+	       !view_equal(&own(c)->installed, &other_node(c)->head.installed);
+}
+
 /* Since when nothing has broken the time that rule A5 asks for. */
 void alone_step(struct core *c)
 {
-	bool alone = alone_is_enough(c) || counts_already(c);
+	bool alone;
 
-	if (c->cfg.arbiter && is_unheard(c))
+	if (c->cfg.arbiter || c->pair.stop_mark)
+		update_stop_mark(c);
+	alone = alone_is_enough(c) || counts_already(c);
+	if (c->cfg.arbiter && (is_unheard(c) || is_apart(c)))
 		todo(c, TODO_GROUPS); /* alone_may_hold() */
 	if (alone && c->alone_since.us && !ha_time_before(c->alone_since, c->gap_end))
 		return;
@@ -189,29 +303,79 @@ ha_time alone_deadline(const struct core *c)
 
 /* ---- groups that both may have (rule A8) ---- */
 
+/*
+ * The peer's newest heartbeat was sent before `at`, however recently it has arrived. It echoes a
+ * stamp of this node's clock, and says how long the peer had held that stamp.
+ *
+ * The clock of a paused virtual machine stands still, so its heartbeats look as old. But they keep
+ * coming, whereas a node that was cut off reported its groups online for a lease at most.
+ */
+static bool was_sent_before(const struct core *c, ha_time at)
+{
+	const struct peer *other = other_node(c);
+	const struct peer_entry *echo = &other->head.peer[c->self];
+	uint64_t age_us = echo->age_us + (uint64_t)echo->age_us * c->cfg.drift_ppm / 1000000;
+
+	return echo->age_us < UINT32_MAX - 1 && /* else it has saturated */
+	       ha_time_since(other->head_received, other->heard_since) < own(c)->lease_us &&
+	       ha_time_before(ha_time_add(echo->stamp, age_us), at);
+}
+
+/* A heartbeat from before the group was started here is no evidence of two owners. */
 static bool runs_elsewhere(const struct core *c, uint16_t group)
 {
 	const struct peer *other = other_node(c);
+	const struct group *g = &c->groups[group];
 	uint8_t state = other->groups[group].state;
 
 	return other->heard && !other->mismatch && !other->objects_differ &&
-	       (state == GROUP_STARTING || state == GROUP_ONLINE);
+	       (state == GROUP_STARTING || state == GROUP_ONLINE) &&
+	       !(g->run && was_sent_before(c, g->goal_since));
 }
 
-/* Both run the group, and this node lets go: it is the second, or the other does not hear it. */
-static bool gives_way(const struct core *c, uint16_t group)
+static struct connectivity report_of(const struct core *c, uint8_t node)
 {
-	return (alone_in_view(c) && c->groups[group].ask.answered && core_is_second(c)) ||
-	       (runs_elsewhere(c, group) && is_unheard(c));
+	return is_self(c, node) ? c->connectivity.own : vector_connectivity(&c->peers[node].head);
+}
+
+/* The factor keeps a busy arbiter, which loses the pings of both nodes, from deciding. */
+static bool is_lossier(const struct core *c, uint8_t a, uint8_t b)
+{
+	return report_of(c, b).arbiter != ARBITER_REACH_UNKNOWN &&
+	       report_of(c, b).arbiter != ARBITER_REACH_LOST &&
+	       report_of(c, a).loss_percent >=
+		       2U * report_of(c, b).loss_percent + PAIR_LOSSY_PERCENT;
+}
+
+/*
+ * A lossy peer gives way as soon as one heartbeat reaches it, or loses its lease. If it does
+ * neither, heartbeats do not pass at all, and only this node can end the conflict.
+ */
+static bool outlasts_lossy_peer(const struct core *c, uint16_t group)
+{
+	const struct peer *other = other_node(c);
+	uint64_t limit_us = PAIR_ROUNDS_MAX * pair_round_us(c->cfg.timeout_us);
+
+	return is_lossier(c, core_other(c), c->self) &&
+	       (ha_time_since(c->now, other->heard_since) < limit_us ||
+		ha_time_since(other->head.stamp, other->groups[group].since) < limit_us);
 }
 
 bool alone_may_hold(const struct core *c, uint16_t group)
 {
 	const struct group_intent *row = &c->intents[group];
+	bool ours = row->owner == c->self;
 
-	if (gives_way(c, group))
+	if (c->groups[group].ask.yields)
 		return false;
 	/* a row that the other wrote alone takes nothing away that it does not run */
-	return row->owner == c->self ||
-	       (row->version.epoch != own(c)->installed.epoch && !runs_elsewhere(c, group));
+	if (!ours && row->version.epoch == own(c)->installed.epoch)
+		return false;
+	if (!runs_elsewhere(c, group))
+		return true;
+	if (is_apart(c) && is_lossier(c, c->self, core_other(c)))
+		return false;
+	if (is_apart(c) && outlasts_lossy_peer(c, group))
+		return true;
+	return ours && !is_unheard(c);
 }

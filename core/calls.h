@@ -36,6 +36,17 @@ bool alone_may_hold(const struct core *c, uint16_t group); /* whatever the other
 void alone_step(struct core *c);
 ha_time alone_deadline(const struct core *c);
 bool alone_has_address(const struct core *c, uint16_t group);
+void alone_arbiter_replied(struct core *c, const struct core_event *event);
+bool alone_peer_has_left(const struct core *c);
+/* Authentic heartbeats of the peer arrive, verified or not. */
+bool alone_receives_peer(const struct core *c);
+/* Rule A12: this node stopped cleanly, and takes nothing before it has heard the peer. */
+bool alone_awaits_peer(const struct core *c);
+bool alone_may_announce_stop(const struct core *c);
+bool alone_stop_mark_is_pending(const struct core *c); /* a write of it is outstanding */
+/* Rule A13: an administrator has just confirmed that the peer is off; and that is in force. */
+void alone_confirmed(struct core *c);
+bool alone_ignores_replies(const struct core *c);
 
 /* ---- hold.c: the quorum disk, for who asks ---- */
 uint64_t hold_length_us(const struct core *c);
@@ -356,7 +367,8 @@ bool retry_step(struct core *c, uint16_t group, node_mask active);
 bool ask_is_free(const struct core *c, uint16_t group);
 void ask_arbiter_answered(struct core *c, const struct core_event *event);
 void ask_answered(struct core *c, const struct core_event *event);
-void ask_step(struct core *c);
+void ask_end_round(struct core *c); /* before groups are placed */
+void ask_step(struct core *c);	    /* at the end of a step */
 
 /* ---- found.c: what runs here although no agent has started it (rule G22) ---- */
 void found_note(struct core *c, const struct core_event *event);

@@ -201,8 +201,10 @@ static void take_fenced(struct core *c, const struct core_event *event)
 	if (!fence_is_verified(c, node, event->fenced.level))
 		return;
 	fence_is_off(c, node, event->fenced.incarnation, event->fenced.since);
-	if (event->fenced.by_person)
-		c->by_person |= node_bit(node);
+	if (!event->fenced.by_person)
+		return;
+	c->by_person |= node_bit(node);
+	alone_confirmed(c);
 }
 
 /* This node is to stop: for good (LEAVE), or until a newer order, as after a final action. */
@@ -294,6 +296,9 @@ static void take_event(struct core *c, const struct core_event *event)
 	case CORE_EVENT_ASKED:
 		ask_answered(c, event);
 		break;
+	case CORE_EVENT_MACS:
+		own(c)->macs = event->macs;
+		break;
 	case CORE_EVENT_DISK_ROWS:
 		disk_rows(c, event);
 		break;
@@ -324,6 +329,7 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 	detect_advance(c, elapsed_us);
 	resource_expire(c);
 	take_event(c, event);
+	ask_end_round(c);
 	todo(c, TODO_AGAIN);
 	for (int pass = 0; todo_is(c, TODO_AGAIN) && pass < SETTLE_MAX; pass++) {
 		todo_done(c, TODO_AGAIN);

@@ -126,8 +126,9 @@ static void set_goal(struct core *c, uint16_t group, bool run)
 	g->urgent = g->restarting = false;
 	if (!run && is_over(c, group))
 		set_urgent(c, g);
-	g->proven = run && (row->cause == CAUSE_FAILOVER || row->cause == CAUSE_LEAVE ||
-			    row->cause == CAUSE_LINK || is_handed_over(c, g));
+	g->proven = run &&
+		    (row->cause == CAUSE_FAILOVER || row->cause == CAUSE_LEAVE ||
+		     row->cause == CAUSE_LINK || is_handed_over(c, g) || alone_ignores_replies(c));
 	g->cause = row->cause;
 	g->goal_since = c->now;
 	if (run)

@@ -41,6 +41,7 @@ void core_self_info(const struct core *c, ha_time now, struct core_self_info *re
 		       !core_quorate(c, own(c)->wanted),
 		.forgetful = forget_who(c),
 		.alone = alone_in_view(c),
+		.awaits_peer = alone_awaits_peer(c),
 		.arbiter_asked = c->arbiter_asked,
 		.startup_left_us = own(c)->warm ? 0 : ha_time_since(warm_at, now),
 	};
@@ -273,6 +274,8 @@ void core_group_info(const struct core *c, uint16_t group, ha_time now, struct c
 	if (row->wanted == WANTED_ONLINE && holder == NODE_NONE && c->groups[group].ask.answered) {
 		ret->blocked = GROUP_BLOCK_ANSWERED;
 		ret->answered_by = c->groups[group].ask.by;
+		if (c->groups[group].ask.by_peer)
+			ret->waits_node = core_other(c);
 	}
 	ret->failed = row->wanted == WANTED_ONLINE && holder == NODE_NONE && ret->failed_on &&
 		      place_choose(c, group) == NODE_NONE;

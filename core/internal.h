@@ -137,16 +137,69 @@ struct resource {
 	ha_time deadline;   /* of that operation, or of the next stop retry */
 };
 
+/* The groups that this node could take are probed, and taken, in sets (rule A5). */
+enum probe_set {
+	PROBE_SET_NONE,	   /* not to be taken */
+	PROBE_SET_PEER,	   /* the peer has reported it online or replied, or it has no address */
+	PROBE_SET_UNKNOWN, /* no machine is known to hold its addresses */
+	PROBE_SET_FOREIGN, /* a third machine has replied */
+	PROBE_SET_COUNT_
+};
+
 /* Who answers for the floating IPs of a group, while this node is alone (rules A5, A6). */
 struct question {
 	uint32_t operation; /* in progress; 0: none */
-	ha_time sent, next;
-	ha_time since; /* the first one of those that nobody has answered, without a break */
-	uint8_t n;     /* how many these are; saturates */
-	bool claim;    /* this one is asked in our own name */
-	bool claimed;  /* nobody answered, nor claims them: only in the step that hears it */
-	bool answered; /* the last one was */
-	char by[20];   /* by whom */
+	ha_time sent;
+	ha_time next;	/* it could not be probed, and is skipped until then */
+	uint8_t set;	/* enum probe_set */
+	uint8_t holder; /* enum probe_set: PEER, FOREIGN, or NONE if unknown */
+	uint8_t n;	/* valid rounds that probed it since it joined its set; saturates */
+	uint16_t turn;	/* selects one of its addresses */
+	bool held;	/* `operation` probes an address that this node holds (rule A8) */
+	bool yields;	/* the peer holds it too, and this node gives it up */
+	bool claimed;	/* it may be taken: only in the step in which the claim ends */
+	bool answered;
+	bool by_peer; /* `by` is one of the peer's hardware addresses */
+	char by[20];
+};
+
+/* The evidence that no machine holds the addresses of a set. */
+struct probe_count {
+	ha_time since;		     /* the first round without a reply; ZERO: none */
+	ha_time next;		     /* after a reply, no round before then */
+	uint16_t valid, lost;	     /* rounds since, by the fate of their control ping */
+	uint16_t members, addressed; /* groups in the set; those of them with a floating IP */
+	uint16_t cursor;	     /* the group that is probed next */
+};
+
+struct probe_round {
+	uint32_t operation; /* of its control ping; 0: no round is open */
+	ha_time sent, ends;
+	uint16_t target; /* the group that is probed; UINT16_MAX: the set has no address */
+	uint8_t set;	 /* enum probe_set */
+	bool claim;
+	bool echoed;  /* the control ping was answered */
+	bool spoiled; /* a machine replied or claimed, or the probe could not be sent */
+};
+
+struct probing {
+	struct probe_round round;
+	struct probe_count count[PROBE_SET_COUNT_];
+	ha_time next_round, next_held;
+	uint64_t rtt_us; /* of the newest ping */
+	uint16_t last_held;
+	bool peer_alive; /* it has replied to a probe although its heartbeats do not arrive */
+};
+
+struct pair_state {
+	/* Rule A12: the peer may run without an arbiter. In memory, being written, and on disk. */
+	bool stop_mark, stop_mark_in_flight, stop_mark_stored;
+	bool awaits_logged;
+	ha_time awaits_since;
+	/* Rule A13 */
+	uint64_t confirmed_lease; /* the lease_number for which the confirmation was given */
+	ha_time reached_since;	  /* arbiters have replied without a break since then */
+	bool arbiter_is_back;	  /* since the confirmation */
 };
 
 /* Slows down what is done at once the first time, but then ever more rarely. */
@@ -561,6 +614,8 @@ struct core {
 	ha_time arbiter_asked; /* newest question that an arbiter has answered */
 	ha_time alone_since;   /* this node may do without the other, without a break; ZERO: no */
 	ha_time ask_deadline;
+	struct probing probing;
+	struct pair_state pair;
 
 	/* sending */
 	ha_time next_beat, last_sent, last_asked;

@@ -38,7 +38,7 @@ static bool stop_is_known(const struct core *c)
 		const struct peer_entry *e = &p->head.peer[c->self];
 
 		if (!is_self(c, n) && p->heard && !p->stalled &&
-		    (e->incarnation != own(c)->incarnation ||
+		    (e->incarnation != own(c)->incarnation || !alone_may_announce_stop(c) ||
 		     !ha_time_before(c->stopped_at, e->stamp)))
 			return false;
 	}
@@ -78,8 +78,8 @@ static bool stop_has_failed(const struct core *c)
 static bool stop_was_told(const struct core *c)
 {
 	return own(c)->mode == NODE_MODE_STOPPED &&
-	       ((stop_is_known(c) && hold_is_given_back(c)) || !c->ready ||
-		ha_time_since(c->now, c->stopped_at) >= 2 * c->cfg.timeout_us);
+	       ((stop_is_known(c) && hold_is_given_back(c) && !alone_stop_mark_is_pending(c)) ||
+		!c->ready || ha_time_since(c->now, c->stopped_at) >= 2 * c->cfg.timeout_us);
 }
 
 /* Rule O2: the row that told this node to leave tells what follows. */
@@ -159,9 +159,17 @@ static bool is_answered(const struct core *c)
 	       ha_time_reached(answer_until(c), c->now);
 }
 
+/* Rule A12: the lease of a peer without an arbiter ends if this node stops and cannot say so. */
+static bool waits_for_stop_mark(const struct core *c)
+{
+	return c->cfg.arbiter && c->ready && alone_receives_peer(c) &&
+	       !alone_may_announce_stop(c) && !own(c)->store_failed &&
+	       !ha_time_reached(answer_until(c), c->now);
+}
+
 static bool may_stop(const struct core *c)
 {
-	return is_answered(c) && !(c->lease_valid && is_needed(c));
+	return is_answered(c) && !waits_for_stop_mark(c) && !(c->lease_valid && is_needed(c));
 }
 
 ha_time mode_deadline(const struct core *c)

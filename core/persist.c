@@ -39,6 +39,8 @@ void persist_step(struct core *c)
 	ratio_persist_begun(c);
 	c->digest_in_flight = own(c)->intent_digest;
 	c->incarnation_in_flight = own(c)->incarnation;
+	c->pair.stop_mark_in_flight = c->pair.stop_mark;
+	c->pair.stop_mark_stored &= c->pair.stop_mark;
 	core_act(c, CORE_ACTION_PERSIST);
 }
 
@@ -66,6 +68,7 @@ void persist_done(struct core *c, uint64_t generation, int result)
 	own(c)->store_failed = false;
 	c->reserve = c->reserve_in_flight;
 	c->stored_digest = c->digest_in_flight;
+	c->pair.stop_mark_stored = c->pair.stop_mark_in_flight;
 	c->lease_max_durable = c->lease_max_in_flight;
 	if (c->incarnation_in_flight == own(c)->incarnation && !c->ready) {
 		c->ready = true;
@@ -114,7 +117,8 @@ void core_durable(const struct core *c, struct durable_state *ret)
 		memcpy(ret->node_names[n], c->cfg.nodes[n].name, NAME_SIZE);
 		ret->known[n] = is_self(c, n) ? 0 : c->peers[n].known;
 		ret->known_stamp[n] = c->peers[n].known_stamp;
-		ret->known_blank[n] = c->peers[n].blank;
+		ret->known_blank[n] =
+			is_self(c, n) ? c->pair.stop_mark_in_flight : c->peers[n].blank;
 	}
 	memcpy(ret->group_intents, c->intents, sizeof c->intents);
 	memcpy(ret->node_intents, c->node_intents, sizeof c->node_intents);

@@ -149,6 +149,8 @@ static bool is_warm(struct core *c)
 
 		if (p->heard && p->left_incarnation)
 			here |= node_bit(n); /* it has stopped cleanly: no use waiting for it */
+		if (!p->heard && node_mask_has(c->by_person, n))
+			here |= node_bit(n); /* an administrator has confirmed that it is off */
 	}
 	if (!own(c)->warm && (!(core_all(c) & ~here) || ha_time_reached(until, c->now))) {
 		core_say(c, EVENT_STARTUP_DONE, NODE_NONE, own(c)->installed.members,

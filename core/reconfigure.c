@@ -102,6 +102,7 @@ static void carry_groups(const struct core *old, struct core *c, const struct ma
 {
 	const struct core_config *cfg = &c->cfg;
 
+	c->probing.round.spoiled = true; /* its target may have another index now */
 	carry(c->intents, old->intents, sizeof *c->intents, map->group, cfg->n_groups);
 	for (uint16_t g = 0; g < cfg->n_groups; g++) {
 		uint16_t first = c->groups[g].first, n = c->groups[g].n;

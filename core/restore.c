@@ -299,6 +299,9 @@ void restore_intents(struct core *c, const struct durable_state *durable)
 		p->known = durable->known[i];
 		own(c)->blank = own(c)->blank && !durable->known[i];
 		p->known_stamp = durable->known_stamp[i];
-		p->blank = durable->known_blank[i];
+		if (is_self(c, map.now[i]))
+			c->pair.stop_mark = durable->known_blank[i]; /* rule A12 */
+		else
+			p->blank = durable->known_blank[i];
 	}
 }

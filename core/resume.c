@@ -49,8 +49,9 @@ static bool takes_part(const struct core *c)
 static void drop_questions(struct core *c)
 {
 	c->alone_since = HA_TIME_ZERO;
+	c->probing = (struct probing){.peer_alive = c->probing.peer_alive};
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		c->groups[g].ask = (struct question){0};
+		c->groups[g].ask = (struct question){.holder = c->groups[g].ask.holder};
 }
 
 /* What was being started or stopped may be half running: it is stopped first, if it is wanted. */

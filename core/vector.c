@@ -90,6 +90,8 @@ const struct vector *core_vector(struct core *c, ha_time now)
 	*h = *own(c);
 	h->sequence = ++c->sequence;
 	h->stamp = now;
+	if (h->mode == NODE_MODE_STOPPED && !alone_may_announce_stop(c))
+		h->mode = NODE_MODE_STOPPING; /* rule A12 */
 	forget_sends(c, now);
 	h->cluster = c->cluster;
 	h->ratio_left_us = ratio_left_us(c, now);

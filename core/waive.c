@@ -119,13 +119,16 @@ uint8_t waive_confirm(struct core *c, const struct request *r)
 
 	if (is_self(c, r->target))
 		return ANSWER_BAD_TARGET;
-	if (p->heard)
+	/* rule A13: heartbeats in one direction, or a kernel with a lease, also show that it runs */
+	if (p->heard ||
+	    (c->cfg.arbiter && (alone_receives_peer(c) || (p->kernel.paths && p->kernel.leased))))
 		return ANSWER_TARGET_UP;
 	fence_is_off(c, r->target, incarnation, c->now);
 	if (core_fences_halves(c) && !node_mask_has(c->with, r->target))
 		c->epoch_seen = own_block(c, r->value);
 	c->with |= node_bit(r->target);
 	c->by_person |= node_bit(r->target);
+	alone_confirmed(c);
 	todo(c, TODO_PLACE | TODO_PERSIST | TODO_AGAIN);
 	core_say(c, EVENT_FENCE_BY_PERSON, r->target, incarnation, r->id.number);
 	return ANSWER_ACCEPTED;

@@ -14,7 +14,7 @@
 #define WIRE_MAGIC	  0x48466862U /* "HFhb" */
 #define WIRE_MAJOR	  5
 #define WIRE_BEFORE_SITES 4 /* the oldest major spoken; sent while nothing is said of sites */
-#define WIRE_MINOR	  2
+#define WIRE_MINOR	  3
 #define WIRE_MINOR_LEAN	  2 /* since then a part may be lean */
 #define WIRE_HEADER_BYTES 25
 #define WIRE_ORIGIN_BYTES 19 /* start of each body: from, incarnation, sequence, part */
@@ -35,7 +35,8 @@ enum wire_section {
 	SECTION_MONITORS,
 	SECTION_FENCES,
 	SECTION_VOLUMES,
-	SECTION_END_
+	SECTION_END_,		     /* of the rows */
+	SECTION_MACS = SECTION_END_, /* in every part, behind its rows */
 };
 
 _Static_assert(SECTION_END_ - SECTION_GROUPS == HB_ROW_SECTIONS, "include/hb.h knows how many");

@@ -673,16 +673,47 @@ static void code_origin(struct codec *c, struct vector_head *head, uint16_t *par
 	codec_check(c, head->incarnation > 0 && *part < HB_PARTS_MAX); /* 0: never heard */
 }
 
+/* The entries of very many nodes leave no room for this section beside the largest row. */
+static size_t macs_bytes(const struct vector_head *head)
+{
+	if (head->macs.n == 0 || head->n_peers > NODES_MAX / 2)
+		return 0;
+	return SECTION_BYTES + (size_t)head->macs.n * MAC_LIST_BYTES;
+}
+
+static void put_macs(struct codec *c, const struct mac_list *list)
+{
+	uint8_t *section = wire_section_begin(c, SECTION_MACS);
+
+	for (uint8_t i = 0; i < list->n; i++)
+		codec_put_bytes(c, list->mac[i], MAC_LIST_BYTES);
+	wire_section_end(c, section);
+}
+
+static bool get_macs(const uint8_t *data, size_t n, struct vector_head *ret)
+{
+	if (n == 0 || n % MAC_LIST_BYTES != 0 || n > sizeof ret->macs.mac)
+		return false;
+	memcpy(ret->macs.mac, data, n);
+	ret->macs.n = (uint8_t)(n / MAC_LIST_BYTES);
+	return macs_bytes(ret) > 0;
+}
+
 _codec_fast_ size_t hb_wire_body_encode(const struct vector *v, const struct hb_limits *limits,
 					struct hb_cursor *cursor, uint8_t *out, size_t size)
 {
-	struct codec c = codec_writer(out, size);
+	size_t reserved = macs_bytes(&v->head);
+	struct codec c = codec_writer(out, size > reserved ? size - reserved : 0);
 
 	code_origin(&c, codec_source(&v->head), &cursor->part);
 	wire_put_head(&c, &v->head, limits, cursor);
 	if (c.bad)
 		return 0;
 	wire_put_rows(&c, v, limits, cursor);
+	if (reserved) {
+		c = codec_writer(c.at, reserved);
+		put_macs(&c, &v->head.macs);
+	}
 	if (cursor->section == SECTION_END_)
 		*cursor = (struct hb_cursor){.answer = cursor->answer};
 	else
@@ -709,8 +740,10 @@ static bool is_of_objects(unsigned int type)
 static bool get_section(const uint8_t *data, size_t n, unsigned int type,
 			const struct hb_limits *limits, struct vector *ret)
 {
-	/* The head comes first, or the vector is refused in the end. Types from SECTION_END_ on are
-	 * of a newer minor version. */
+	if (type == SECTION_MACS)
+		return get_macs(data, n, &ret->head);
+	/* The head comes first, or the vector is refused in the end. Higher types are of a newer
+	 * minor version. */
 	if (type >= SECTION_END_ ||
 	    (type > SECTION_PEERS && ret->head.n_peers != limits->n_nodes) ||
 	    (is_of_objects(type) && ret->head.objects_hash != limits->objects_hash))
@@ -750,6 +783,7 @@ _codec_fast_ bool hb_wire_body_decode(const uint8_t *data, size_t n, const struc
 	ret->head.request = (struct request){};
 	ret->head.n_peers = ret->head.n_answers = 0;
 	ret->head.objects_hash = 0;
+	ret->head.macs = (struct mac_list){};
 	ret->first_group = ret->n_groups = 0;
 	ret->first_resource = ret->n_resources = 0;
 	ret->first_node = ret->n_nodes = 0;

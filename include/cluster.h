@@ -7,6 +7,7 @@
  * it. No code. docs/protocol.md explains each field; rule numbers in comments refer to it.
  */
 
+#include "util/mac_list.h"
 #include "util/mask.h"
 #include "util/time.h"
 
@@ -425,10 +426,12 @@ struct vector_head {
 	bool empty;   /* it has no lease, and every resource here is OFFLINE (rule Q5) */
 	bool warm;    /* the cluster has completed its start-up (rule S2) */
 	bool store_failed;
-	bool forgetful;	 /* rule P7 */
-	bool on_disk;	 /* its quorum disk answers it */
-	bool on_record;	 /* it knows what etcd says of the sites */
-	bool blank;	 /* never in a view, nor heard of anybody before its start (P6) */
+	bool forgetful; /* rule P7 */
+	bool on_disk;	/* its quorum disk answers it */
+	bool on_record; /* it knows what etcd says of the sites */
+	bool blank;	/* never in a view, nor heard of anybody before its start (P6) */
+	/* with which it answers for floating IPs; only two nodes with an arbiter tell (rule A8) */
+	struct mac_list macs;
 	uint8_t n_peers; /* entries in `peer`: the configured nodes, self included */
 	struct peer_entry peer[NODES_MAX];
 	struct request request; /* the admin command it forwards */
@@ -594,7 +597,9 @@ struct durable_state {
 	/* rules P6, P7 */
 	uint64_t known[NODES_MAX]; /* newest incarnation of each node that was heard; 0: none */
 	ha_time known_stamp[NODES_MAX]; /* of its first vector that was heard */
-	bool known_blank[NODES_MAX];	/* it had never been in a view */
+	/* It had never been in a view. The node's own entry, which older versions ignore and
+	 * preserve, is the stop mark of rule A12. */
+	bool known_blank[NODES_MAX];
 	bool forgetful;
 };
 

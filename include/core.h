@@ -42,6 +42,7 @@ enum core_event_type {
 	CORE_EVENT_SITE_RECORD,	 /* answer to CORE_ACTION_SITE */
 	CORE_EVENT_STAY_STOPPED, /* first of all: stay stopped, as the killed agent was (O4) */
 	CORE_EVENT_WAS_ALONE,	 /* at a cold start: the last daemon ran without its peer (K16a) */
+	CORE_EVENT_MACS,	 /* with which this node answers for floating IPs (rule A8) */
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -54,10 +55,11 @@ enum resource_result {
 
 /* Who answers for the floating IPs of a group. Only NOBODY says that they are free. */
 enum asked_result {
-	ASKED_UNCONFIRMED, /* could not be asked, or not all of them */
+	ASKED_UNCONFIRMED, /* the probe could not be sent, or replies may have been missed */
 	ASKED_NOBODY,
 	ASKED_ANSWERED,
 	ASKED_CLAIMED, /* nobody, but somebody else claims one at the same time */
+	ASKED_FOREIGN, /* answered, but by none of the hardware addresses in `ask.peer` */
 	ASKED_RESULT_COUNT_
 };
 
@@ -166,7 +168,9 @@ struct core_event {
 		struct {
 			ha_time asked;	      /* when the question was sent that was answered */
 			uint8_t loss_percent; /* of the recent pings to the best arbiter */
+			uint32_t operation;   /* of the CORE_ACTION_PING that sent it; 0: none */
 		} arbiter;
+		struct mac_list macs;
 		struct {
 			uint32_t operation;
 			uint8_t result;	  /* enum asked_result */
@@ -242,6 +246,7 @@ enum core_action_type {
 	CORE_ACTION_SITE,	  /* read etcd's record, or write it; answer with SITE_RECORD */
 	CORE_ACTION_PROBE, /* core_probe() where it is due, but no vector; with `send.beat` it
 				   * counts as one for who asks our kernel (K20) */
+	CORE_ACTION_PING,  /* one ping to one arbiter, now; a reply becomes CORE_EVENT_ARBITER */
 	CORE_ACTION_TYPE_COUNT_
 };
 
@@ -300,7 +305,16 @@ struct core_action {
 			uint16_t group;
 			bool claim; /* in our own name, as who is about to take them (RFC 5227) */
 			uint64_t wait_us; /* for answers, at most */
+			/* One address is probed: of those that can be, the first for a claim, else
+			 * number `turn`, modulo their count. With `listen`, none is. Replies count
+			 * for all of them. With `all`, every address is probed. */
+			bool listen, all;
+			uint16_t turn;
+			struct mac_list peer; /* as in struct net_question */
 		} ask;
+		struct {
+			uint32_t operation;
+		} ping;
 		/*
 		 * In this order: what was persisted last is written to this node's state
 		 * (`state`), `order` to the place of node `order_to`, `beat` to this node's slot
@@ -443,6 +457,7 @@ struct core_self_info {
 	bool tie; /* members of the view that are heard are half of the votes: others are fenced */
 	node_mask forgetful;	  /* rule P7: here, and of those who are heard */
 	bool alone;		  /* its view is of itself, by the word of the arbiter */
+	bool awaits_peer;	  /* after a clean stop it has not heard the other node (A12) */
 	ha_time arbiter_asked;	  /* newest question that the arbiter has answered; ZERO: none */
 	uint64_t startup_left_us; /* at most, until groups start without who is away; 0: they do */
 };
@@ -542,13 +557,13 @@ bool group_block_is_error(enum group_block block);
 
 struct core_group_info {
 	struct group_intent intent;
-	uint8_t state;		 /* enum group_state, over all members */
-	uint8_t current;	 /* the node where it runs or is being started; NODE_NONE */
-	uint8_t may_run_on;	 /* an absent node whose proof is missing; NODE_NONE */
-	bool failed;		 /* wanted, but failed on every node that could take it */
-	uint16_t waits_for;	 /* a group that it waits for (rule G13); UINT16_MAX */
-	uint8_t waits_node;	 /* GROUP_BLOCK_STALLED: the member that it waits for; NODE_NONE */
-	uint8_t blocked;	 /* enum group_block: why it is wanted and not placed */
+	uint8_t state;	    /* enum group_state, over all members */
+	uint8_t current;    /* the node where it runs or is being started; NODE_NONE */
+	uint8_t may_run_on; /* an absent node whose proof is missing; NODE_NONE */
+	bool failed;	    /* wanted, but failed on every node that could take it */
+	uint16_t waits_for; /* a group that it waits for (rule G13); UINT16_MAX */
+	uint8_t waits_node; /* STALLED: the member it waits for; ANSWERED: whose MAC; NODE_NONE */
+	uint8_t blocked;    /* enum group_block: why it is wanted and not placed */
 	const char *answered_by; /* GROUP_BLOCK_ANSWERED: who, until the next step; else "" */
 	uint64_t online_us;	 /* for how long it is online */
 	uint64_t retry_us; /* until it is tried again after it has failed; 0: not, or not known */

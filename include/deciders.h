@@ -11,13 +11,16 @@
 
 /*
  * Rule A20: the shortest time between two pings from holdfastd to one arbiter, in any state and
- * with any setting. That is 25 pings a second.
+ * with any setting. That is 25 pings a second. Control pings (rule A5) can raise that to 34.
  */
 #define ARBITER_PING_GAP_US (40 * USEC_PER_MSEC)
 
 enum config_decider { DECIDER_ARBITER = 1, DECIDER_ETCD = 2, DECIDER_DISK = 4 };
 /* As bits of enum config_decider: those that are new or changed in `to`. */
 unsigned int config_new_deciders(const struct config *from, const struct config *to);
+/* With an arbiter: an error for each group whose floating IPs are all on interfaces of this machine
+ * that have no neighbours (rule A5). A daemon still starts with such a configuration. */
+void config_check_probes(const struct config *config, struct config_report *report);
 /* Asks all arbiters, and waits for them. `must_answer`: one of them, or it is an error. */
 void config_try_arbiters(const struct config *config, bool must_answer,
 			 struct config_report *report);

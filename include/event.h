@@ -90,8 +90,10 @@ enum event_id {
 	EVENT_STARTUP_WAIT = 309,
 	EVENT_STARTUP_DONE = 310,
 	EVENT_LEASE_KEPT = 311, /* by what the kernel was granted while the agent did not run */
-	EVENT_ADDRESS_ANSWERED = 312, /* by another machine, while this node is alone (A5, A8) */
-	EVENT_LEASE_STARVED = 330,    /* grants arrive too late for a lease (rule L21) */
+	EVENT_ADDRESS_ANSWERED = 312,  /* by another machine, while this node is alone (A5, A8) */
+	EVENT_AWAITING_PEER = 320,     /* after a clean stop (A12) */
+	EVENT_PROBES_UNANSWERED = 321, /* the evidence for a takeover (A5) */
+	EVENT_LEASE_STARVED = 330,     /* grants arrive too late for a lease (rule L21) */
 	EVENT_LEASE_STARVED_END = 331,
 	/* 35x: fencing (docs/fencing.md) */
 	EVENT_FENCE_ORDERED = 350, /* an executor was told, or chosen: why */

@@ -10,6 +10,7 @@
  */
 
 #include "util/cleanup.h"
+#include "util/mac_list.h"
 #include "util/time.h"
 
 #include <netinet/in.h>
@@ -96,6 +97,7 @@ enum net_asked {
 	NET_ASKED_NOBODY,
 	NET_ASKED_ANSWERED,
 	NET_ASKED_CLAIMED, /* somebody else is about to take it (a probe) */
+	NET_ASKED_FOREIGN, /* answered, but not by the host that net_question.peer names */
 };
 
 struct net_event {
@@ -162,7 +164,18 @@ struct net_question {
 	 * about to take it; else by one question that disturbs nobody. */
 	bool claim;
 	uint64_t wait_us; /* for answers */
+	bool listen;	  /* nothing is sent; replies to earlier probes and announcements count */
+	/* The host whose reply matters; may be empty. Each probe is also sent by unicast to entry
+	 * `turn` (modulo their count), which passes a limit on broadcasts. A reply from another host
+	 * does not end the question early, and gives FOREIGN. */
+	struct mac_list peer;
+	uint16_t turn;
 };
+/* Whether the interface of this floating IP has a carrier, and uses ARP or ND. */
+bool net_fip_can_ask(const struct net *net, const struct net_fip_config *config);
+/* Adds the hardware address of its interface, if there is one. False: `list` is full. */
+bool net_fip_add_mac(const struct net *net, const struct net_fip_config *config,
+		     struct mac_list *list);
 _must_check_ int net_fip_ask(struct net *net, uint16_t fip, const struct net_fip_config *config,
 			     const struct net_question *question, ha_time now);
 /* Where a floating IP is, or would go to now. */

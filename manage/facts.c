@@ -323,6 +323,10 @@ static void collect_arbiters(const struct question *q)
 	facts->arbiter_answers = facts->arbiter_own = false;
 	facts->arbiter_silent[0] = facts->arbiter_partly[0] = '\0';
 	facts->arbiter_percent = 0;
+	facts->awaited = NULL;
+	for (uint8_t n = 0; facts->awaits_peer && n < q->config->n_nodes; n++)
+		if (n != facts->self && q->config->nodes[n].votes)
+			facts->awaited = q->config->nodes[n].name;
 	for (size_t i = 0; i < q->board->n_arbiters; i++) {
 		const struct arbiter_info info = q->board->arbiters[i];
 

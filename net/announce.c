@@ -370,6 +370,12 @@ void probe_restart(struct fip *f, ha_time now)
 
 int probe_send(struct net *net, const struct fip *f, const struct net_link *link, bool claims)
 {
+	return probe_send_to(net, f, link, claims, NULL);
+}
+
+int probe_send_to(struct net *net, const struct fip *f, const struct net_link *link, bool claims,
+		  const uint8_t *mac)
+{
 	const struct net_ip *target = &f->address.ip, *source = NULL;
 	uint8_t packet[PACKET_ND_SIZE], group[NET_MAC_SIZE];
 	const struct net_address *local;
@@ -378,7 +384,8 @@ int probe_send(struct net *net, const struct fip *f, const struct net_link *link
 	if (target->family == AF_INET) {
 		packet_build_arp(packet, claims ? PACKET_ARP_PROBE : PACKET_ARP_QUESTION, target,
 				 link->mac);
-		return sock_send(&net->arp, link->index, mac_broadcast, packet, PACKET_ARP_SIZE);
+		return sock_send(&net->arp, link->index, mac ? mac : mac_broadcast, packet,
+				 PACKET_ARP_SIZE);
 	}
 	local = claims ? NULL : table_link_local(&net->table, link->index);
 	/* From :: a holder would answer to all nodes, and turn our clients to it. */
@@ -388,7 +395,7 @@ int probe_send(struct net *net, const struct fip *f, const struct net_link *link
 		source = &local->ip;
 	size = packet_build_solicitation(packet, target, source, link->mac);
 	packet_solicited_mac(group, target);
-	return sock_send(&net->nd, link->index, group, packet, size);
+	return sock_send(&net->nd, link->index, mac ? mac : group, packet, size);
 }
 
 void probe_step(struct net *net, struct fip *f, ha_time now)

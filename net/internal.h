@@ -44,6 +44,9 @@ struct ask {
 	uint64_t gap_us;
 	ha_time at;			/* of the next question, or of the end */
 	char contender[NET_MAC_STRLEN]; /* who probes it too */
+	char foreign[NET_MAC_STRLEN];	/* who has replied, other than `peer` */
+	struct mac_list peer;
+	uint16_t turn;
 };
 
 /* Another host that has the floating IP too (rival.c). */
@@ -224,6 +227,9 @@ void announce_flush(struct net *net);
 /* Asks who has the address. `claims`: as who is about to take it. */
 _must_check_ int probe_send(struct net *net, const struct fip *f, const struct net_link *link,
 			    bool claims);
+/* The same probe, to one hardware address; NULL: to all hosts. */
+_must_check_ int probe_send_to(struct net *net, const struct fip *f, const struct net_link *link,
+			       bool claims, const uint8_t *mac);
 void probe_restart(struct fip *f, ha_time now);
 void probe_step(struct net *net, struct fip *f, ha_time now);
 /* Clients are to be answered at once: after link_back. */

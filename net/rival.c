@@ -175,9 +175,11 @@ void question_begin(struct net *net, struct fip *f, const struct net_question *q
 	(void)monitor_drain(net);
 	f->ask = (struct ask){.open = true,
 			      .claims = question->claim,
-			      .left = n,
+			      .left = question->listen ? 0 : n,
 			      .gap_us = question->wait_us / n,
-			      .at = now};
+			      .at = ha_time_add(now, question->listen ? question->wait_us : 0),
+			      .peer = question->peer,
+			      .turn = question->turn};
 	if (f->state == FIP_IDLE && choose_link(net, f, text) < 0)
 		question_end(net, f, NET_ASKED_UNCONFIRMED, text);
 	else if (monitor_filters(net) < 0) /* before the answers come */
@@ -203,9 +205,16 @@ void question_step(struct net *net, struct fip *f, ha_time now)
 	else if (ask->left > 0 && probe_send(net, f, link, ask->claims) < 0)
 		fail(net, f, "the question could not be sent");
 	else if (ask->left > 0) {
+		if (ask->peer.n > 0) /* in addition to the broadcast, so it may fail */
+			(void)!probe_send_to(net, f, link, ask->claims,
+					     ask->peer.mac[(ask->turn + ask->left) % ask->peer.n]);
 		ask->left--;
 		ask->at = ha_time_add(now, ask->gap_us);
-	} else if (!net->claims_wait)
+	} else if (net->claims_wait)
+		return;
+	else if (ask->foreign[0])
+		question_end(net, f, NET_ASKED_FOREIGN, ask->foreign);
+	else
 		question_end(net, f, ask->contender[0] ? NET_ASKED_CLAIMED : NET_ASKED_NOBODY,
 			     ask->contender);
 }
@@ -222,8 +231,44 @@ void question_claimed(struct net *net, struct fip *f, const struct packet_claim 
 	char mac[NET_MAC_STRLEN];
 
 	net_mac_format(mac, claim->mac);
-	if (!claim->probe)
-		question_end(net, f, NET_ASKED_ANSWERED, mac);
-	else /* who holds it may still answer */
+	if (claim->probe) /* who holds it may still answer */
 		memcpy(f->ask.contender, mac, sizeof(mac));
+	else if (f->ask.peer.n > 0 && !mac_list_has(&f->ask.peer, claim->mac))
+		memcpy(f->ask.foreign, mac, sizeof(mac));
+	else
+		question_end(net, f, NET_ASKED_ANSWERED, mac);
+}
+
+/* The link where this floating IP is or would go, if that link uses ARP or ND. */
+static const struct net_link *link_with_neighbours(const struct net *net,
+						   const struct net_fip_config *config)
+{
+	struct fip f = {.config = *config,
+			.address = {.ip = net_ip_from(config->family, &config->address)}};
+	char text[NET_TEXT_SIZE];
+	const struct net_link *link;
+
+	for (size_t i = 0; i < net->fips_used; i++)
+		if (net->fips[i].state == FIP_HELD &&
+		    net_ip_equal(&net->fips[i].address.ip, &f.address.ip))
+			f.address.link = net->fips[i].address.link;
+	if (choose_link(net, &f, text) < 0)
+		return NULL;
+	link = table_link(&net->table, f.address.link);
+	return link && net_link_has_neighbours(link) ? link : NULL;
+}
+
+bool net_fip_can_ask(const struct net *net, const struct net_fip_config *config)
+{
+	const struct net_link *link = link_with_neighbours(net, config);
+
+	return link && net_link_is_running(link);
+}
+
+bool net_fip_add_mac(const struct net *net, const struct net_fip_config *config,
+		     struct mac_list *list)
+{
+	const struct net_link *link = link_with_neighbours(net, config);
+
+	return !link || mac_list_add(list, link->mac);
 }

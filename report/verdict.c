@@ -220,6 +220,15 @@ static void check_blocked(const struct verdict_facts *f, const struct verdict_gr
 
 	if (f->unconfirmed && g->blocked == GROUP_BLOCK_SITE)
 		return; /* check_site() */
+	if (g->blocked == GROUP_BLOCK_ANSWERED && g->waits_node < f->n_nodes) {
+		other = f->nodes[g->waits_node].name;
+		verdict_add(
+			v,
+			"group %s is not started: the MAC of node %s (%.17s) answers for its IP. "
+			"If that node has no power: holdfast fence confirm %s",
+			g->name, other, g->answered_by, other);
+		return;
+	}
 	if (g->blocked == GROUP_BLOCK_ANSWERED)
 		other = g->answered_by;
 	verdict_add(v, "group %s is not started: %.120s%s%s", g->name,

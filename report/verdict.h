@@ -141,6 +141,7 @@ struct verdict_facts {
 	bool takeover_fence, fence_tie; /* as configured */
 	/* two nodes without a third (rule A1) */
 	bool arbiter;		      /* there are some */
+	const char *awaited;	      /* the other node, if rule A12 waits for it; else NULL */
 	bool arbiter_answers;	      /* one of them at least */
 	bool arbiter_own;	      /* of the one that does not: it is an address of this node */
 	char arbiter_silent[48];      /* the first that does not answer; "" */

@@ -297,6 +297,12 @@ static void add_no_quorum(const struct verdict_facts *f, struct verdict *v)
 		verdict_add(v, "this node is not a member of the cluster, which %s %s",
 			    verdict_names(f, f->elsewhere, names),
 			    node_mask_count(f->elsewhere) > 1 ? "form without it" : "runs alone");
+	else if (f->awaited)
+		verdict_add(
+			v,
+			"this node was stopped cleanly and has not heard %s since, which may run "
+			"the groups. If %s has no power: holdfast fence confirm %s",
+			f->awaited, f->awaited, f->awaited);
 	else if (f->arbiter && !f->arbiter_answers)
 		verdict_add(v,
 			    "this node %s arbiter %s, so it runs no groups. Check its network: "

@@ -30,7 +30,8 @@ struct questions {
 static_assert((int)ASKED_UNCONFIRMED == NET_ASKED_UNCONFIRMED &&
 		      (int)ASKED_NOBODY == NET_ASKED_NOBODY &&
 		      (int)ASKED_ANSWERED == NET_ASKED_ANSWERED &&
-		      (int)ASKED_CLAIMED == NET_ASKED_CLAIMED,
+		      (int)ASKED_CLAIMED == NET_ASKED_CLAIMED &&
+		      (int)ASKED_FOREIGN == NET_ASKED_FOREIGN,
 	      "net/ says it by the same numbers");
 
 static void answer(struct resources *resources, const struct question *q)
@@ -47,8 +48,10 @@ static void answer(struct resources *resources, const struct question *q)
 /* One answer more. */
 static void take(struct resources *resources, struct question *q, uint8_t result, const char *text)
 {
-	static const int rank[ASKED_RESULT_COUNT_] = {
-		[ASKED_CLAIMED] = 1, [ASKED_UNCONFIRMED] = 2, [ASKED_ANSWERED] = 3};
+	static const int rank[ASKED_RESULT_COUNT_] = {[ASKED_CLAIMED] = 1,
+						      [ASKED_UNCONFIRMED] = 2,
+						      [ASKED_FOREIGN] = 3,
+						      [ASKED_ANSWERED] = 4};
 
 	if (rank[result] > rank[q->result]) {
 		q->result = result;
@@ -60,13 +63,31 @@ static void take(struct resources *resources, struct question *q, uint8_t result
 	free(q);
 }
 
+/*
+ * Returns the number of the group's addresses that can be probed, and their resources in `ret`. An
+ * address on `lo` or on a link that is down must not keep the others from deciding (rule A5).
+ */
+static uint16_t find_probeable(const struct resource_host *host, uint16_t group,
+			       uint16_t ret[RESOURCES_MAX])
+{
+	uint16_t n = 0;
+
+	for (uint16_t i = 0; i < host->config->n_resources; i++) {
+		const struct resource_config *resource = &host->config->resources[i];
+
+		if (resource->group == group && resource->fip &&
+		    net_fip_can_ask(host->net, resource->fip))
+			ret[n++] = i;
+	}
+	return n;
+}
+
 void resources_ask(struct resources *resources, const struct core_action *action)
 {
 	const struct resource_host *host = resources_host(resources);
 	struct questions *all = resources_state(resources, &resource_fip);
 	struct question *q = calloc(1, sizeof *q);
-	const struct net_question question = {.claim = action->ask.claim,
-					      .wait_us = action->ask.wait_us};
+	uint16_t probeable[RESOURCES_MAX], n = find_probeable(host, action->ask.group, probeable);
 	ha_time now = clock_boot();
 
 	if (!q) {
@@ -77,13 +98,18 @@ void resources_ask(struct resources *resources, const struct core_action *action
 	*q = (struct question){.operation = action->ask.operation,
 			       .left = 1, /* until all were asked */
 			       .result = ASKED_NOBODY};
-	for (uint16_t i = 0; i < host->config->n_resources; i++) {
-		const struct resource_config *resource = &host->config->resources[i];
-		uint16_t number = resources_number(resources, i);
+	for (uint16_t i = 0; i < n; i++) {
+		const struct resource_config *resource = &host->config->resources[probeable[i]];
+		uint16_t number = resources_number(resources, probeable[i]);
+		bool chosen = i == (action->ask.claim ? 0 : action->ask.turn % n);
+		const struct net_question question = {.claim = action->ask.claim,
+						      .wait_us = action->ask.wait_us,
+						      .listen = action->ask.listen ||
+								!(chosen || action->ask.all),
+						      .peer = action->ask.peer,
+						      .turn = action->ask.turn / n};
 		int r;
 
-		if (resource->group != action->ask.group || !resource->fip)
-			continue;
 		/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the initial count keeps q alive */
 		q->left++;
 		r = net_fip_ask(host->net, number, resource->fip, &question, now);
@@ -93,7 +119,8 @@ void resources_ask(struct resources *resources, const struct core_action *action
 			all->of[number] = q;
 	}
 	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): only this drops the initial count */
-	take(resources, q, ASKED_NOBODY, "");
+	take(resources, q, n ? ASKED_NOBODY : ASKED_UNCONFIRMED,
+	     n ? "" : "no address can be probed");
 }
 
 /* NET_EVENT_ASKED */

@@ -146,7 +146,7 @@ void plan_drop_link(struct plan *plan, uint8_t link);
 const char *plan_link(const struct plan *plan, uint8_t node, uint8_t link);
 bool plan_same_network(const struct own_address *a, const struct own_address *b);
 /* The detection time of floating IPs with an arbiter that keeps up with it. */
-#define PLAN_QUICK "240ms" /* the longest with which a pair is back within 350 ms (rule A5) */
+#define PLAN_QUICK "240ms" /* with it a pair is back within 430 ms (rule A9) */
 /* The text of holdfast.conf. Allocated; NULL: no memory. */
 char *plan_print(const struct plan *plan);
 

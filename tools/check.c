@@ -140,6 +140,7 @@ int check_main(int argc, char **argv)
 		       : config_load_keep(path, &config, &report, &text);
 	if (config && !alone) {
 		config_try_arbiters(config, false, &report);
+		config_check_probes(config, &report);
 		config_check_quorum_device(config, &report);
 		if (argc > 3)
 			compare(argv[3], config, &report);

@@ -139,9 +139,11 @@ bool conflicts_any(const struct conflicts *c, uint16_t resource, bool theirs)
 
 void conflicts_await(struct conflicts *c, uint16_t group, bool failed)
 {
-	const struct core_action action = {
-		.type = CORE_ACTION_ASK,
-		.ask = {.operation = AWAIT_BIT | group, .group = group, .wait_us = AWAIT_WAIT_US}};
+	const struct core_action action = {.type = CORE_ACTION_ASK,
+					   .ask = {.operation = AWAIT_BIT | group,
+						   .group = group,
+						   .wait_us = AWAIT_WAIT_US,
+						   .all = true}};
 
 	if (!failed)
 		c->taken[group] = false;

@@ -59,6 +59,11 @@ struct arbiters {
 	size_t n;
 	struct arbiter all[CONFIG_ARBITERS_MAX];
 	ha_time told; /* of which question the core knows that it was answered */
+	/* The newest control ping (rule A5); `cookie` is 0 if none is outstanding. */
+	struct {
+		uint64_t cookie;
+		uint32_t operation;
+	} control;
 };
 
 /* Rule A22: no lease depends on an arbiter without a vote, so it is pinged less often. */
@@ -164,21 +169,28 @@ static int on_packet(sd_event_source *source, int, uint32_t, void *userdata)
 	const struct echo_socket *s = &a->sockets[source == a->sources[1]];
 	struct sockaddr_storage from;
 	ha_time newest = a->told;
+	uint32_t operation = 0;
 	struct echo echo;
 	int r = 0;
 
 	for (int i = 0; i < PACKETS_MAX && r != -EAGAIN; i++) {
 		r = echo_answer(s, &from, &echo);
-		for (size_t k = 0; r > 0 && k < a->n; k++)
-			if (address_equal(&a->all[k].to, &from))
-				newest = ha_time_max(newest,
-						     take_answer(a, &a->all[k], echo.cookie));
+		for (size_t k = 0; r > 0 && k < a->n; k++) {
+			ha_time at = address_equal(&a->all[k].to, &from)
+					     ? take_answer(a, &a->all[k], echo.cookie)
+					     : HA_TIME_ZERO;
+
+			if (at.us && echo.cookie == a->control.cookie)
+				operation = a->control.operation;
+			newest = ha_time_max(newest, at);
+		}
 	}
-	if (!ha_time_before(a->told, newest))
+	if (!ha_time_before(a->told, newest) && !operation)
 		return 0;
 	a->told = newest;
-	a->host->post(a->host, &(struct core_event){.type = CORE_EVENT_ARBITER,
-						    .arbiter = {newest, least_loss_percent(a)}});
+	a->host->post(a->host,
+		      &(struct core_event){.type = CORE_EVENT_ARBITER,
+					   .arbiter = {newest, least_loss_percent(a), operation}});
 	a->host->turn(a->host);
 	return 0;
 }
@@ -284,6 +296,34 @@ static void ask(struct arbiters *a, struct arbiter *arbiter, ha_time now)
 	arbiter->unanswered++;
 	if (echo_ask(&a->sockets[v6], &arbiter->to, &echo) < 0)
 		arbiter->questions[slot].cookie = 0; /* no route, for example: that is silence */
+}
+
+/* Lower is better. One that has just fallen silent has lost few pings yet. */
+static unsigned int badness(const struct arbiters *a, const struct arbiter *arbiter, ha_time now)
+{
+	return loss_percent(arbiter) +
+	       (ha_time_since(now, arbiter->reached) < timeout_us(a) ? 0 : 200);
+}
+
+void arbiters_ping(struct arbiters *a, uint32_t operation)
+{
+	ha_time now = clock_boot();
+	struct arbiter *best = &a->all[0];
+	unsigned int slot;
+
+	if (a->n == 0)
+		return;
+	for (size_t i = 1; i < a->n; i++)
+		if (badness(a, &a->all[i], now) < badness(a, best, now))
+			best = &a->all[i];
+	slot = best->asked % QUESTIONS;
+	best->regular_at = now; /* it takes the place of the next regular ping */
+	ask(a, best, now);
+	a->control.cookie = best->questions[slot].cookie;
+	a->control.operation = operation;
+	/* Leaves room for the next control ping, and limits the two kinds to 34 a second. */
+	best->sent = ha_time_add(best->sent, ARBITER_PING_GAP_US / 2);
+	plan(best, best->ask_at);
 }
 
 void arbiters_dispatch(struct arbiters *a, ha_time now)

@@ -20,6 +20,9 @@ struct arbiters *arbiters_free(struct arbiters *arbiters);
 /* host->config is another one now. */
 void arbiters_reload(struct arbiters *arbiters);
 
+/* CORE_ACTION_PING: pings the best arbiter now. The caller keeps such pings 40 ms apart. */
+void arbiters_ping(struct arbiters *arbiters, uint32_t operation);
+
 ha_time arbiters_deadline(const struct arbiters *arbiters);
 void arbiters_dispatch(struct arbiters *arbiters, ha_time now);
 

@@ -274,6 +274,16 @@ static void code_times(struct codec *c, struct trace_scratch *scratch, struct co
 		codec_u64(c, &times[n].us);
 }
 
+static void code_macs(struct codec *c, struct trace_scratch *, struct core_event *, void *field)
+{
+	struct mac_list *list = field;
+
+	codec_u8(c, &list->n);
+	codec_check(c, list->n <= MAC_LIST_MAX);
+	for (uint8_t i = 0; !c->bad && i < list->n; i++)
+		codec_bytes(c, list->mac[i], MAC_LIST_BYTES);
+}
+
 static void code_paced(struct codec *c, struct trace_scratch *, struct core_event *, void *field)
 {
 	ha_time *times = field;
@@ -419,7 +429,9 @@ static const struct {
 	HAS(OBSTACLE, obstacle.group), HAS(OBSTACLE, obstacle.obstacle),
 	HAS(OBSTACLE, obstacle.unreached_us), HAS(OBSTACLE, obstacle.text),
 	HAS(FOUND, found.resource), HAS(FOUND, found.found), HAS(FOUND, found.text),
-	HAS(ARBITER, arbiter.asked), HAS(ARBITER, arbiter.loss_percent),
+	HAS(ARBITER, arbiter.asked), HAS(ARBITER, arbiter.operation),
+	HAS(ARBITER, arbiter.loss_percent),
+	{CORE_EVENT_MACS, offsetof(struct core_event, macs), code_macs},
 	HAS(ASKED, asked.operation), HAS(ASKED, asked.result), HAS(ASKED, asked.text),
 	HAS(DISK_ROWS, disk_rows.state),
 	HAS(DISK, disk.round), HAS(DISK, disk.result), HAS(DISK, disk.order.incarnation),

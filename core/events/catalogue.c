@@ -236,11 +236,21 @@ static const struct event_info rows[] = {
 	  "members that agreed, mask"},
 	 "holdfastd on {origin} was paused for {0time}. Its groups kept running{text}"},
 	{EVENT_ADDRESS_ANSWERED, EVENT_ERROR, "address-answered",
-	 {"0 the group does not run here, 1 it is kept here, 2 it is stopped here"},
-	 "another machine has a floating IP of group {group}. {origin} {0?does not start the "
-	 "group|keeps the group running all the same|stops the group}{text}. If that machine is "
-	 "a node that runs the group, nothing is to be done. Otherwise remove the address from "
-	 "it"},
+	 {"0 the group does not run here, 1 it is kept here, 2 it is stopped here",
+	  "1 if the hardware address is the other node's"},
+	 "{1?another machine|the hardware address of the other node} answers for a floating IP of "
+	 "group {group}. {origin} {0?does not start the group|keeps the group running all the "
+	 "same|stops the group}{text}. {1?If that machine is no node, remove the address from "
+	 "it|If that node has no power, a switch answers in its place; then run holdfast fence "
+	 "confirm}"},
+	{EVENT_AWAITING_PEER, EVENT_ERROR, "awaiting-peer", {NULL},
+	 "{origin} starts no groups: it was stopped cleanly and has not heard {node} since, which "
+	 "may be running them without an arbiter{text}. Start or reconnect {node}; or, if it has "
+	 "no power, run holdfast fence confirm {node}"},
+	{EVENT_PROBES_UNANSWERED, EVENT_INFO, "probes-unanswered",
+	 {"probe rounds in which the arbiter replied", "rounds in which it did not", "duration"},
+	 "{node} has not replied in {0} probe rounds in which the arbiter did, and in {1} others, "
+	 "within {2time}; {origin} may take over{text}"},
 	{EVENT_LEASE_STARVED, EVENT_WARNING, "lease-starved", {"round trip", "lease"},
 	 "{origin} cannot get a lease: its heartbeats take {0time} for a round trip, and a lease "
 	 "lasts {1time}{text}. Its groups go to other nodes. Check whether its network link is "

@@ -15,7 +15,7 @@ import time
 
 import pytest
 
-from lib import BIN, SETTLE, TOP, VIP, Cluster, Failure, build_helper, check, other, report, sh
+from lib import BIN, SETTLE, TOP, VIP, Cluster, build_helper, check, other, report, sh
 from test_configuration import kill_during_apply
 
 pytestmark = pytest.mark.netns
@@ -330,12 +330,6 @@ class Fresh(Cluster):
         return f' {self.ADDRESS}/' in self.on(node, 'ip', '-4', '-o', 'addr').stdout
 
 
-def discard_queued_heartbeats(c, node):
-    """Avoids the defect that test_pair_ignores_heartbeats_from_before_the_failover records."""
-    c.wait(f'{node} to stop its group', lambda: not c.has(node))
-    c.ip(node, 'neigh flush all')
-
-
 def examples():
     """The commands and files of the page, in their order."""
     with open(os.path.join(TOP, 'docs/man/holdfast-two-nodes.7'), encoding='utf-8') as f:
@@ -377,7 +371,6 @@ def test_pair_from_manual(use_cluster):
     outage = time.monotonic() - cut
     told = c.on(heir, os.path.join(BIN, 'holdfast'), 'explain', 'web').stdout
     check('failed over' in told or heir in told, told)
-    discard_queued_heartbeats(c, owner)
     c.mend(owner)
     c.wait('all to be well', lambda: all(healthy(n) for n in c.names))
     check(c.has(heir) and not c.has(owner), 'it must stay where it is')
@@ -427,10 +420,6 @@ def test_pair_arbiter_replaced(use_cluster):
     c.wait_members('n1', ['n1', 'n2'])
 
 
-class NeedlessStop(Failure):
-    """The new owner has stopped a group that ran nowhere else."""
-
-
 def deliver_delayed_heartbeat(c):
     """The owner forms a view of itself and then loses its link. Its kernel queues a heartbeat for
     ARP, and sends it when the link returns, after the other node has taken over."""
@@ -453,17 +442,14 @@ def deliver_delayed_heartbeat(c):
     c.mend(owner)
     c.wait('the queue to be sent', lambda: not is_resolving())
     time.sleep(SETTLE)
-    if any(event['origin'] == heir for event in c.events(heir, 'group-offline')):
-        raise NeedlessStop(f'{heir} has stopped the group')
+    check(all(event['origin'] != heir for event in c.events(heir, 'group-offline')),
+          f'{heir} has stopped a group that ran nowhere else')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-@pytest.mark.xfail(raises=NeedlessStop, reason='a delayed heartbeat stops the new owner (A8)')
-def test_pair_ignores_heartbeats_from_before_the_failover():
-    for _ in range(6):  # on a busy machine, an attempt can miss the moment before the owner stops
-        with Pair().up() as c:
-            deliver_delayed_heartbeat(c)
+def test_pair_ignores_heartbeats_from_before_the_failover(use_cluster):
+    deliver_delayed_heartbeat(use_cluster(Pair().up()))
 
 
 @pytest.mark.root

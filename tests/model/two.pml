@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Two nodes with an arbiter that any of them may ask (docs/protocol.md, rules A1 to A8): one
- * floating IP on one segment. A round of the loop is one tick; a lease has L of them. Any fault may
- * come and go between two ticks, FAULTS times.
+ * Two nodes with an arbiter (docs/protocol.md, rules A2 to A8 and A12): one floating IP on one
+ * segment. One iteration of the loop is one tick, and one probe round; a lease lasts L ticks. Any
+ * fault may begin or end between two ticks, FAULTS times in all.
+ *
+ * LOSS adds lost and delayed packets at a standby, and a limit on broadcasts. MAINTENANCE adds clean
+ * stops and reboots. QUEUE adds a queue that holds one heartbeat while a cable is out.
  */
 #ifndef L
 #define L 2
@@ -13,53 +16,96 @@
 #ifndef FAULTS
 #define FAULTS 4
 #endif
+/*
+ * Loss is arbitrary, except that it cannot tell a probe from a ping: between two replies of the
+ * owner, it drops the reply and passes the control ping at most LUCK times. Rule A5 gives the
+ * probability that this assumption fails.
+ */
+#define LUCK   2
+#define ROUNDS (LUCK + 1)
+#define LIMIT  1 /* broadcasts in a tick that a limiting switch passes */
+#ifdef MUTANT_BUDGET
+#define PROBES 2 /* one for each group; only one of the groups is modelled */
+#else
+#define PROBES 1
+#endif
 
 bool port[2] = true;  /* its cable to the segment */
 bool arbiter = true;  /* it answers */
 bool filter;	      /* heartbeats between the two are lost, all else passes */
+bool lossy[2];	      /* while it is a standby, its inbound packets may be lost or late */
+bool limited;	      /* the switch limits broadcasts */
 byte state[2];	      /* of the agent */
-#define RUNS   0
-#define FROZEN 1
-#define DEAD   2      /* its kernel goes on */
+#define RUNS	0
+#define FROZEN	1     /* its kernel goes on */
+#define STOPPED 2     /* cleanly */
 
 bool on[2];	      /* the address is configured */
 byte lease[2];	      /* of the kernel, which answers for the address while it runs */
 byte silent[2];	      /* ticks without a heartbeat of the other */
-byte unserved[2];     /* ticks in which it asked for the address and nobody answered */
+byte unserved[2];     /* ticks in which it probed the address and nobody answered */
+byte valid[2];	      /* those of them in which the control ping was answered */
+byte luck[2];	      /* how much of LUCK has been used */
+bool late[2];	      /* a reply to its probe is on the way */
+bool left[2];	      /* it has heard the other stop, and nothing since (A3) */
+bool mark[2];	      /* the stop mark on its disk (A12) */
+bool queued[2];	      /* its queue holds a heartbeat that says that it serves */
+bool outdated[2];     /* the other has started the group since that was queued */
 byte newer;	      /* whose row is: who took it last (A4) */
-bool both;	      /* answer on one segment */
 byte none;	      /* ticks in which nobody served it */
 byte faults, quiet;   /* quiet: ticks since the last fault */
-bool claim[2];	      /* it has asked for the address in its own name, as who is about to take it */
-bool hears[2], serves[2], reaches[2], claims[2];
+bool claim[2];	      /* it has probed in its own name, as a node that is about to take it */
+
+/* What each node observes in the current tick; false between ticks. */
+bool hears[2], serves[2], reaches[2], claims[2], replied[2], echoed[2], stale[2];
+bool drop_beat[2], drop_ping[2], drop_control[2], drop_reply[2], delay_reply[2];
 
 #define ANSWERS(i) (on[i] && lease[i] > 0)
 #define SEGMENT	   (port[0] && port[1])
 #define HEARS(i)   (SEGMENT && !filter && state[1 - (i)] == RUNS && state[i] == RUNS)
-#define WELL(i)	   (port[i] && state[i] == RUNS)
+#define TOGETHER   (hears[0] && hears[1])
+#define WELL(i)	   (port[i] && state[i] == RUNS && !mark[i])
 #define LONG	   (3 * WAIT + L)
 #define MIN(a,b)   ((a) < (b) -> (a) : (b))
 
 #ifdef MUTANT_A5
-#define ASKED(i) false
+#define REPLIED(i) false
 #else
-#define ASKED(i) true
+#define REPLIED(i) replied[i]
 #endif
+#ifdef MUTANT_CONTROL
+#define PROVEN(i) (unserved[i] >= WAIT)
+#else
+#define PROVEN(i) (unserved[i] >= WAIT && valid[i] >= ROUNDS)
+#endif
+#ifdef MUTANT_STALE
+#define CURRENT(i) true
+#else
+#define CURRENT(i) !outdated[1 - (i)]
+#endif
+
+inline take(i)
+{
+	on[i] = true; lease[i] = L; newer = i; outdated[1 - i] = queued[1 - i]
+}
 
 /* What one agent does in a tick, by what it saw at its beginning. */
 inline act(i)
 {
 	if
 	:: state[i] != RUNS ->
-		unserved[i] = 0; /* it notices that time has passed */
+		unserved[i] = 0; valid[i] = 0; /* it notices that time has passed */
 		claim[i] = false
 	:: else ->
 		silent[i] = (hears[i] -> 0 : MIN(silent[i] + 1, WAIT));
-		unserved[i] = (ASKED(i) && serves[1 - i] && SEGMENT || !reaches[i] -> 0 :
-							   MIN(unserved[i] + 1, WAIT));
+		left[i] = left[i] && !hears[i];
+		mark[i] = mark[i] && !TOGETHER;
+		unserved[i] = (REPLIED(i) || hears[i] || !reaches[i] || on[i] ||
+			       claims[1 - i] && SEGMENT && !claim[i] -> 0 : MIN(unserved[i] + 1, WAIT));
+		valid[i] = (unserved[i] == 0 -> 0 : MIN(valid[i] + echoed[i], ROUNDS));
 		if
-		/* A2, A3: the other's grants, or answers of the arbiter */
-		:: ANSWERS(i) && (hears[i] || reaches[i]) -> lease[i] = L
+		/* A2, A3: the other's grants, answers of the arbiter, or the other's clean stop */
+		:: ANSWERS(i) && (TOGETHER || reaches[i] || left[i]) -> lease[i] = L
 #ifdef MUTANT_A3
 		:: on[i] && !hears[i] && !reaches[i] -> lease[i] = L
 #endif
@@ -69,59 +115,156 @@ inline act(i)
 		:: on[i] && !lease[i] -> on[i] = false
 		/* A8: both have it: the older row lets go; or, if they do not hear each other, node 1 */
 		:: on[i] && hears[i] && serves[1 - i] && newer != i -> on[i] = false
-		:: on[i] && !hears[i] && SEGMENT && serves[1 - i] && i == 1 -> on[i] = false
+		:: on[i] && !hears[i] && replied[i] && i == 1 -> on[i] = false
+		/* A8: a heartbeat says that the other serves and does not hear this node */
+		:: on[i] && stale[i] && CURRENT(i) -> assert(serves[1 - i]); on[i] = false
 		/* they hear each other: the first of them has it */
-		:: !on[i] && hears[i] && !on[1 - i] && !serves[1 - i] && i == 0 ->
-			on[i] = true; lease[i] = L; newer = i
+		:: !on[i] && TOGETHER && !on[1 - i] && !serves[1 - i] && i == 0 -> take(i)
 		/* A5, A6: it claims the address, and takes it in the next tick if nobody else does either */
-		:: !on[i] && !hears[i] && reaches[i] && silent[i] >= WAIT && unserved[i] >= WAIT ->
+		:: !on[i] && !hears[i] && reaches[i] && !mark[i] && silent[i] >= WAIT && PROVEN(i) ->
 			if
 #ifndef MUTANT_A6
 			:: !claim[i] -> claim[i] = true
 #endif
 			:: claim[i] && claims[1 - i] && SEGMENT && i == 1 -> claim[i] = false; unserved[i] = 0
-			:: else -> claim[i] = false; on[i] = true; lease[i] = L; newer = i
+			:: else -> claim[i] = false; take(i)
 			fi
 		:: else -> claim[i] = false
 		fi
 	fi
 }
 
+/* A12: the node announces its stop only if it hears the other, and then with the mark on disk. */
+inline stop_or_boot(i)
+{
+	if
+	:: state[i] == RUNS ->
+		if
+		:: HEARS(i) ->
+			left[1 - i] = true;
+#ifndef MUTANT_A12
+			mark[i] = true
+#endif
+		:: else
+		fi;
+		state[i] = STOPPED; on[i] = false; lease[i] = 0; left[i] = false; silent[i] = 0
+	:: state[i] == STOPPED -> state[i] = RUNS
+	fi
+}
+
+inline pull_or_plug(i)
+{
+#ifdef QUEUE
+	queued[i] = queued[i] || (port[i] && ANSWERS(i));
+#endif
+	port[i] = !port[i]
+}
+
 inline fault()
 {
 	if
-	:: port[0] = !port[0]
-	:: port[1] = !port[1]
+	:: pull_or_plug(0)
+	:: pull_or_plug(1)
 	:: arbiter = !arbiter
 	:: filter = !filter
-	:: state[0] = (state[0] == RUNS -> FROZEN : RUNS)
-	:: state[1] = (state[1] == RUNS -> FROZEN : RUNS)
+	:: state[0] != STOPPED -> state[0] = (state[0] == RUNS -> FROZEN : RUNS)
+	:: state[1] != STOPPED -> state[1] = (state[1] == RUNS -> FROZEN : RUNS)
+#ifdef LOSS
+	:: lossy[0] = !lossy[0]
+	:: lossy[1] = !lossy[1]
+	:: limited = !limited
+#endif
+#ifdef MAINTENANCE
+	:: stop_or_boot(0)
+	:: stop_or_boot(1)
+#endif
 	fi;
 	faults++;
 	quiet = 0
+}
+
+inline maybe(what)
+{
+	if
+	:: what = true
+	:: skip
+	fi
+}
+
+/* A round in which the owner cannot reply uses up luck too. */
+#define UNDROPPED(i) (SEGMENT && ANSWERS(1 - (i)) || on[i] -> 0 : MIN(luck[i] + 1, LUCK))
+
+inline choose_loss(i)
+{
+	if
+	:: lossy[i] && !on[i] ->
+		maybe(drop_beat[i]);
+		if
+		:: drop_ping[i] = true; drop_control[i] = true
+		:: drop_control[i] = true /* a reply to another ping arrives */
+		:: skip
+		fi;
+		if
+		:: drop_control[i] || luck[i] < LUCK ->
+			drop_reply[i] = true;
+			maybe(delay_reply[i]);
+			luck[i] = luck[i] + !drop_control[i]
+		:: luck[i] = UNDROPPED(i)
+		fi
+	:: else -> luck[i] = UNDROPPED(i)
+	fi;
+	if
+	:: limited && PROBES > LIMIT -> maybe(drop_reply[i])
+	:: else
+	fi
+}
+
+inline observe(i)
+{
+	hears[i] = HEARS(i) && !drop_beat[i];
+	serves[i] = ANSWERS(i);
+	claims[i] = claim[i];
+	reaches[i] = port[i] && arbiter && !drop_ping[i];
+	echoed[i] = reaches[i] && !drop_control[i];
+	replied[i] = late[i] || (SEGMENT && ANSWERS(1 - i) && !drop_reply[i]);
+	late[i] = SEGMENT && ANSWERS(1 - i) && delay_reply[i];
+	stale[i] = queued[1 - i] && SEGMENT && !filter
+}
+
+inline end_tick(i)
+{
+	lease[i] = (lease[i] -> lease[i] - 1 : 0);
+	queued[i] = queued[i] && !port[i];
+	outdated[i] = outdated[i] && queued[i];
+	hears[i] = false; serves[i] = false; reaches[i] = false; claims[i] = false;
+	replied[i] = false; echoed[i] = false; stale[i] = false;
+	drop_beat[i] = false; drop_ping[i] = false; drop_control[i] = false;
+	drop_reply[i] = false; delay_reply[i] = false
 }
 
 active proctype world()
 {
 	on[0] = true; lease[0] = L;
 	do
-	:: faults < FAULTS -> atomic { fault() }
-	:: d_step {
-		hears[0] = HEARS(0); hears[1] = HEARS(1);
-		serves[0] = ANSWERS(0); serves[1] = ANSWERS(1);
-		claims[0] = claim[0]; claims[1] = claim[1];
-		reaches[0] = port[0] && arbiter; reaches[1] = port[1] && arbiter;
-		act(0); act(1);
-		lease[0] = (lease[0] -> lease[0] - 1 : 0);
-		lease[1] = (lease[1] -> lease[1] - 1 : 0);
-		both = ANSWERS(0) && ANSWERS(1) && SEGMENT;
-		none = (ANSWERS(0) && port[0] || ANSWERS(1) && port[1] -> 0 : MIN(none + 1, 20));
-		quiet = MIN(quiet + 1, 20);
-		printf("ports %d%d, arbiter %d, filter %d, agents %d%d: on %d%d, leases %d%d, claims %d%d\n", port[0], port[1],
-		       arbiter, filter, state[0], state[1], on[0], on[1], lease[0], lease[1], claim[0], claim[1]);
-		assert(!both);
-		/* and in calm times it is served, if a node can */
-		assert(!(quiet > LONG && none > LONG && arbiter && (WELL(0) || WELL(1))))
+	:: atomic { faults < FAULTS -> fault() }
+	:: atomic {
+		skip; /* or the `else` below would wait until no fault is left */
+#ifdef LOSS
+		choose_loss(0); choose_loss(1);
+#endif
+		d_step {
+			observe(0); observe(1);
+			act(0); act(1);
+			end_tick(0); end_tick(1);
+			none = (ANSWERS(0) && port[0] || ANSWERS(1) && port[1] -> 0 : MIN(none + 1, LONG + 1));
+			quiet = (lossy[0] || lossy[1] -> 0 : MIN(quiet + 1, LONG + 1));
+			printf("ports %d%d, arbiter %d, filter %d, lossy %d%d, limit %d, agents %d%d: on %d%d, leases %d%d, claims %d%d\n",
+			       port[0], port[1], arbiter, filter, lossy[0], lossy[1], limited, state[0], state[1],
+			       on[0], on[1], lease[0], lease[1], claim[0], claim[1]);
+			assert(!(ANSWERS(0) && ANSWERS(1)));
+			/* and in calm times it is served, if a node can */
+			assert(!(quiet > LONG && none > LONG && arbiter && (WELL(0) || WELL(1))))
+		}
 	   }
 	od
 }

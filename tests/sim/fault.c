@@ -222,7 +222,8 @@ static bool never_harms(enum fault_type type)
 	return (type >= FAULT_START_SLOW && type <= FAULT_RESOURCE_LOST) || type == FAULT_REQUEST ||
 	       type == FAULT_DUPLICATE || type == FAULT_REPLAY || type == FAULT_MONITOR ||
 	       type == FAULT_CONFIG || type == FAULT_DEVICE || type == FAULT_CONFIRM ||
-	       type == FAULT_REACH || type >= FAULT_COPY_CUT || is_of_disk(type);
+	       type == FAULT_REACH || type == FAULT_COPY_CUT || type == FAULT_COPY_SLOW ||
+	       is_of_disk(type);
 }
 
 /* From the last vector before a stall to the first one after it, at all peers. */

@@ -119,7 +119,11 @@ static void transmit(struct world *w, struct node *n, struct body *body, uint8_t
 		return;
 	for (unsigned int i = 0; i < copies; i++) {
 		uint64_t delay = s->delay_us + rng_below(&n->rng, s->delay_jitter_us + 1);
+		uint64_t transit_us = two_transit_us(w, n->id, to);
 
+		if (transit_us == NEVER)
+			continue;
+		delay += transit_us;
 		if (w->net.delay_us && rng_chance(&n->rng, 500))
 			delay += rng_below(&n->rng, w->net.delay_us);
 		body->references++;

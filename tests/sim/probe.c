@@ -67,7 +67,11 @@ void probe_transmit(struct world *w, uint8_t from, uint8_t to, const struct kern
 		return;
 	for (unsigned int i = 0; i < copies; i++) {
 		uint64_t delay = s->delay_us + rng_below(&net->rng, s->delay_jitter_us + 1);
+		uint64_t transit_us = two_transit_us(w, from, to);
 
+		if (transit_us == NEVER)
+			continue;
+		delay += transit_us;
 		if (net->delay_us && rng_chance(&net->rng, 500))
 			delay += rng_below(&net->rng, net->delay_us);
 		arrive(w, w->now + delay, p);

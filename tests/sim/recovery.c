@@ -325,7 +325,7 @@ static uint64_t bound_of(const struct world *w, bool fencing)
 		bound += quorum_wait(s);
 	if (s->rules)
 		bound += rules_bound(s);
-	bound += volume_bound(s);
+	bound += volume_bound(s) + two_probing_us(s);
 	if (s->everywhere) /* a node is none where it failed to run, for a second (rule G44) */
 		bound += USEC_PER_SEC + 2 * resource_bound(s);
 	if (s->reach) /* then it goes where it is reached */
@@ -374,6 +374,8 @@ static bool is_waited_for(const struct world *w, const struct node *n)
 	uint8_t id = world_coordinator(w);
 	struct core_group_info info;
 
+	if (two_is_awaited(w, n))
+		return true;
 	for (uint16_t g = 0; id < w->n_nodes && w->node[id].core && g < w->s->config.n_groups;
 	     g++) {
 		core_group_info(w->node[id].core, g, local(w, &w->node[id]), &info);
@@ -480,7 +482,7 @@ static void repair_node(struct world *w, struct node *n)
 		return;
 	}
 	if (!n->core) {
-		if (!n->up && (!w->s->two || is_told_stuck(w, n)) &&
+		if (!n->up && (!w->s->two || is_told_stuck(w, n) || two_is_awaited(w, n)) &&
 		    (regroup_fences(w) || is_waited_for(w, n)) && needs_person(w, n))
 			confirm_off(w, n);
 		return;

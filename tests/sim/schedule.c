@@ -42,7 +42,8 @@ static const char *const fault_names[FAULT_TYPE_COUNT_] = {
 	"replay",     "blackout",    "monitor",	  "config",	 "split",	"overload",
 	"cut-probes", "cut-vectors", "device",	  "confirm",	 "replace",	"kill",
 	"frames",     "arbiter",     "reach",	  "quorum-hang", "quorum-slow", "quorum-fail",
-	"quorum-cut", "copy-cut",    "copy-slow",
+	"quorum-cut", "copy-cut",    "copy-slow", "lossy",	 "lag",		"queue",
+	"storm",
 };
 
 static const char *const theme_names[THEME_COUNT_] = {

@@ -60,6 +60,11 @@ enum fault_type {
 	/* replicated volumes (volume.c) */
 	FAULT_COPY_CUT,	 /* no copy reaches the other one */
 	FAULT_COPY_SLOW, /* agents hear of them up to `value` us late, and they of agents */
+	/* two nodes with an arbiter (two_net.c); `kind`: TWO_INBOUND and TWO_OUTBOUND of the node */
+	FAULT_LOSSY, /* `value` permille are lost; in bursts, if `object` gives their cycle in ms */
+	FAULT_LAG,   /* each packet takes between half of `value` us and all of it longer */
+	FAULT_QUEUE, /* of `object` packets, each of which takes `value` us */
+	FAULT_STORM, /* the switch passes `value` broadcasts a second */
 	FAULT_TYPE_COUNT_
 };
 
@@ -166,6 +171,8 @@ struct schedule {
 	bool watchdog;		   /* resets a node that keeps processes without a lease */
 	bool cuts;		   /* of cuts.c */
 	bool two;		   /* two nodes with an arbiter: two.c */
+	bool two_macs;		   /* they tell each other their hardware addresses */
+	bool two_impaired;	   /* with the faults of two_net.c */
 	bool quorum;		   /* a quorum disk, and only what quorum_rules.c is about */
 	bool enabled;		   /* programs run since a node's boot (rule G22) */
 	bool isolated;		   /* the kernel ends what programs do with the lease (rule K18) */
@@ -197,6 +204,9 @@ struct schedule {
 	uint64_t boot_us[NODES_MAX]; /* first start */
 	node_mask absent;	     /* never back again once the faults have ended */
 	uint8_t absence;	     /* enum absence */
+	/* two.c: what this node serves at the first time stays there, and only there, until the second */
+	uint8_t healthy;
+	uint64_t healthy_from_us, healthy_until_us;
 	/* what happens */
 	uint64_t faults_end_us;
 	uint64_t quiet_us; /* after recovery: nothing may happen */

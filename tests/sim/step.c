@@ -158,6 +158,9 @@ static void carry_out(struct world *w, struct node *n, const struct core_action 
 	case CORE_ACTION_ASK:
 		two_ask(w, n, a);
 		break;
+	case CORE_ACTION_PING:
+		two_ping(w, n, a->ping.operation);
+		break;
 	case CORE_ACTION_DISK:
 		quorum_order(w, n, a);
 		break;

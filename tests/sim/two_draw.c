@@ -3,8 +3,10 @@
  * Schedules of two nodes with an arbiter (--two). The first seeds are all sets of six cuts: of
  * heartbeats and of other frames, each way, and of the way of each node to the arbiter; with the
  * owner on each node, with and without the kernel path, and at the start of both or of one. The
- * others are several sets one after the other, and what happens to nodes meanwhile.
+ * others are several sets one after the other, and what happens to nodes meanwhile. Every fourth of
+ * them is one of the scenarios at the end of this file instead.
  */
+#include "include/pair.h"
 #include "tests/sim/world.h"
 
 #include <string.h>
@@ -102,7 +104,7 @@ static void hurt(struct schedule *s, uint64_t at, struct rng *rng)
 /* Until all that is to come of a set has surely come. */
 static uint64_t phase_us(const struct schedule *s)
 {
-	return 3 * two_outage(s) + 4 * s->config.timeout_us;
+	return 3 * two_outage(s) / 2 + 4 * s->config.timeout_us;
 }
 
 static void draw_phases(struct schedule *s, uint64_t at, struct rng *rng)
@@ -125,12 +127,21 @@ static void draw_phases(struct schedule *s, uint64_t at, struct rng *rng)
 	s->faults_end_us = at;
 }
 
+/* With a shorter timeout, the limit on the rate of pings would not sustain a lease. */
+static void draw_nodes(struct schedule *s, struct rng *rng)
+{
+	do
+		schedule_small_nodes(s, rng);
+	while (s->config.timeout_us < 6 * PAIR_ROUND_MIN_US);
+	s->two_macs = rng_chance(rng, 700);
+}
+
 static void draw_cluster(struct schedule *s, struct rng *rng)
 {
 	struct core_config *c = &s->config;
 
-	c->n_groups = (uint16_t)rng_range(rng, 1, TWO_GROUPS_DRAWN);
-	schedule_small_nodes(s, rng);
+	c->n_groups = (uint16_t)rng_range(rng, 1, TWO_GROUPS_USUAL);
+	draw_nodes(s, rng);
 	c->lease_us = s->lease_most_us = c->timeout_us * rng_range(rng, 1000, 1700) / 1000;
 	schedule_small_groups(s, (unsigned int)rng_below(rng, TWO), rng);
 	for (unsigned int g = 1; g < c->n_groups; g++) /* only with consent: no address to ask */
@@ -150,7 +161,7 @@ static void make_listed(struct schedule *s, uint64_t i, struct rng *rng)
 	uint64_t who = (i - HELD) / SETS, settled;
 
 	c->n_groups = 1;
-	schedule_small_nodes(s, rng);
+	draw_nodes(s, rng);
 	schedule_small_groups(s, held ? (unsigned int)(i / SETS % 2) : 0, rng);
 	s->probes = held && i / SETS / 2;
 	settled = c->startup_wait_us + phase_us(s);
@@ -158,6 +169,134 @@ static void make_listed(struct schedule *s, uint64_t i, struct rng *rng)
 	cut(s, held ? settled : 0, i % SETS, s->faults_end_us);
 	if (!held && who < TWO) /* the other one comes when the faults have ended */
 		s->boot_us[1 - who] = s->faults_end_us + c->timeout_us;
+}
+
+/* ---- scenarios with a healthy node (schedule.healthy) ---- */
+
+static void impair(struct schedule *s, struct fault f, struct rng *rng)
+{
+	uint64_t t = s->config.timeout_us;
+
+	f.kind = (uint8_t)(rng_chance(rng, 500) ? TWO_INBOUND : rng_range(rng, 2, 3));
+	f.type = rng_chance(rng, 700)	? FAULT_LOSSY
+		 : rng_chance(rng, 500) ? FAULT_LAG
+					: FAULT_QUEUE;
+	if (f.type == FAULT_LOSSY) {
+		f.value = (uint32_t)rng_range(rng, rng_chance(rng, 500) ? 100 : 700, 990);
+		f.object = (uint16_t)(rng_chance(rng, 300) ? rng_range_log(rng, 5, 3000) : 0);
+	} else if (f.type == FAULT_LAG) {
+		f.value = (uint32_t)rng_range_log(rng, t / 20, 4 * t);
+	} else {
+		f.value = (uint32_t)rng_range_log(rng, t / 100, t / 2);
+		f.object = (uint16_t)rng_range_log(rng, 1, 100);
+	}
+	add(s, f);
+}
+
+/* The port of the other node is impaired, suddenly and repeatedly. That node may also restart. */
+static void draw_impaired(struct schedule *s, uint64_t at, struct rng *rng)
+{
+	uint8_t other = (uint8_t)(1 - s->healthy);
+	uint64_t t = s->config.timeout_us, begin = at;
+
+	for (uint64_t i = rng_range(rng, 1, 4); i > 0; i--) {
+		uint64_t for_us = rng_range_log(rng, 2 * t, 60 * t);
+
+		impair(s, (struct fault){.at_us = at, .for_us = for_us, .node = other}, rng);
+		if (rng_chance(rng, 200))
+			add(s, (struct fault){.at_us = at + rng_below(rng, for_us),
+					      .for_us = rng_range(rng, t, 4 * t),
+					      .type = rng_chance(rng, 500) ? FAULT_LEAVE
+									   : FAULT_CRASH_NODE,
+					      .node = other});
+		at += for_us + rng_below(rng, 6 * t);
+	}
+	if (rng_chance(rng, 300))
+		cut(s, begin, HEARTBEATS, at - begin);
+	s->faults_end_us = at;
+}
+
+/* Heartbeats are filtered, and the switch limits broadcasts. A limit below the budgets of both
+ * nodes can starve one of them, which then depends on its unicast probes. */
+static void draw_storm(struct schedule *s, uint64_t at, struct rng *rng)
+{
+	uint64_t for_us = 25 * s->config.timeout_us;
+
+	cut(s, at, HEARTBEATS, for_us);
+	add(s, (struct fault){.at_us = at,
+			      .for_us = for_us,
+			      .type = FAULT_STORM,
+			      .value = (uint32_t)rng_range_log(rng, s->two_macs ? 1 : 80, 100)});
+	s->faults_end_us = at + for_us;
+}
+
+/* The other node stops cleanly, this one loses its uplink, and the other node boots. */
+static void draw_maintenance(struct schedule *s, uint64_t at, struct rng *rng)
+{
+	uint8_t other = (uint8_t)(1 - s->healthy);
+	uint64_t t = s->config.timeout_us, away_us = rng_range(rng, 8 * t, 12 * t);
+	uint64_t for_us = away_us + s->config.startup_wait_us + phase_us(s);
+
+	add(s, (struct fault){.at_us = at, .for_us = away_us, .type = FAULT_LEAVE, .node = other});
+	if (rng_chance(rng, 300))
+		add(s,
+		    (struct fault){.at_us = at,
+				   .for_us = away_us,
+				   .type = rng_chance(rng, 500) ? FAULT_DISK_FAIL : FAULT_DISK_SLOW,
+				   .value = (uint32_t)rng_range(rng, t, 20 * t),
+				   .node = other});
+	cut(s, at + rng_below(rng, away_us), HEARTBEATS | FRAMES | ARBITER_0 << s->healthy, for_us);
+	s->faults_end_us = at + away_us + for_us;
+	s->healthy_from_us = NEVER; /* check_lost() applies instead */
+}
+
+/* The other node's port holds back its first packets until this node has taken over. */
+static void draw_delayed(struct schedule *s, uint64_t at, struct rng *rng)
+{
+	uint8_t other = (uint8_t)(1 - s->healthy);
+	uint64_t t = s->config.timeout_us, apart_us = rng_range(rng, 0, 6 * t);
+	uint64_t release = at + apart_us + two_outage(s);
+
+	cut(s, at, HEARTBEATS, apart_us);
+	add(s, (struct fault){.at_us = at + apart_us,
+			      .for_us = two_outage(s),
+			      .type = FAULT_QUEUE,
+			      .kind = TWO_OUTBOUND,
+			      .node = other,
+			      .object = (uint16_t)rng_range(rng, 1, 10)});
+	cut(s, at + apart_us, (HEARTBEATS_01 | FRAMES_01) << s->healthy, two_outage(s));
+	cut(s, release, HEARTBEATS, rng_below(rng, 3 * t));
+	s->healthy_from_us = release - t;
+	s->faults_end_us = release + 6 * t;
+}
+
+static void draw_scenario(struct schedule *s, uint64_t number, struct rng *rng)
+{
+	static void (*const scenarios[])(struct schedule *, uint64_t, struct rng *) = {
+		draw_impaired, draw_storm,    draw_maintenance, draw_delayed,
+		draw_impaired, draw_impaired, draw_impaired,	draw_impaired};
+	struct core_config *c = &s->config;
+	uint64_t which = number % (sizeof scenarios / sizeof *scenarios), at;
+
+	c->n_groups =
+		(uint16_t)(scenarios[which] == draw_storm ? rng_range_log(rng, 2, TWO_GROUPS_DRAWN)
+							  : rng_range(rng, 1, TWO_GROUPS_USUAL));
+	draw_nodes(s, rng);
+	if (rng_chance(rng, 500)) { /* as `holdfast setup` writes it */
+		c->timeout_us = 240 * USEC_PER_MSEC;
+		c->interval_us = c->timeout_us / 5;
+		c->lease_us = s->lease_most_us = c->timeout_us + c->interval_us;
+		c->lease_margin_us = c->lease_us / 20;
+		s->delay_jitter_us = USEC_PER_MSEC;
+	}
+	s->healthy = (uint8_t)rng_below(rng, TWO);
+	schedule_small_groups(s, scenarios[which] == draw_delayed ? 1U - s->healthy : s->healthy,
+			      rng);
+	s->probes = rng_chance(rng, 600);
+	s->two_impaired = scenarios[which] != draw_maintenance;
+	at = s->healthy_from_us = c->startup_wait_us + 4 * c->timeout_us;
+	scenarios[which](s, at + rng_below(rng, c->interval_us), rng);
+	s->healthy_until_us = s->faults_end_us + 4 * c->timeout_us;
 }
 
 void schedule_make_two(const struct schedule_options *options, struct schedule *s)
@@ -175,6 +314,8 @@ void schedule_make_two(const struct schedule_options *options, struct schedule *
 	c->arbiter = true;
 	if (i < HELD + STARTED) {
 		make_listed(s, i, &rng);
+	} else if (i % 4 == 0) {
+		draw_scenario(s, i / 4, &rng);
 	} else {
 		draw_cluster(s, &rng);
 		draw_phases(s, c->startup_wait_us + phase_us(s), &rng);

@@ -219,6 +219,7 @@ static void tell_fenced(struct world *w, const struct happening_entry *e)
 
 	event.fenced.node = (uint8_t)e->a;
 	event.fenced.incarnation = e->b;
+	event.fenced.by_person = w->s->two; /* these have no devices */
 	event.fenced.since.us = node_local(&w->node[e->node], w->now);
 	trace(w, e->node, "fenced  n%u incarnation %llu is off", e->a, (unsigned long long)e->b);
 	if (!e->link) /* else a device has lied */
@@ -230,9 +231,9 @@ static void tell_fenced(struct world *w, const struct happening_entry *e)
 static void happen_beside(struct world *w, struct node *n, const struct happening_entry *e)
 {
 	if (e->type == HAPPENS_ARBITER)
-		two_arbiter(w, n, e->a ? e->b : NEVER);
+		two_arbiter(w, n, e);
 	else if (e->type == HAPPENS_QUESTION)
-		two_question(w, n, e->a, (uint32_t)e->b);
+		two_question(w, n, e);
 	else if (e->type == HAPPENS_ROUND)
 		quorum_step(w, n, e->b);
 	else if (e->type == HAPPENS_SITE)

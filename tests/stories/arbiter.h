@@ -19,12 +19,19 @@ struct node {
 	struct core *core;
 	struct core_config config;
 	ha_time now, next_question, answer_at;
-	struct core_action ask;	   /* the open one; operation 0: none */
+	struct core_action ask;	     /* the open one; operation 0: none */
+	uint32_t ping;		     /* the control ping that is to be answered; 0: none */
+	unsigned int pings, passing; /* of control pings, only each `passing`-th is answered */
+	uint8_t loss_percent;
+	bool disk_fails;
 	enum asked_result result;  /* of all of them, but: */
 	enum asked_result claimed; /* of claims */
 	bool arbiter;		   /* it answers */
 	bool runs, stuck;	   /* its stop fails */
 	unsigned int asked, claims;
+	struct vector_head queued; /* see queue_heartbeat() */
+	struct group_actual queued_actual;
+	struct group_intent queued_intent;
 	struct event last[700]; /* by id */
 	struct node *other;	/* who hears it, and can be asked; NULL: nobody */
 };
@@ -47,6 +54,7 @@ static void carry_out(struct node *n, const struct core_action *a)
 		core_durable(n->core, &disk);
 		e.type = CORE_EVENT_PERSISTED;
 		e.persisted.generation = disk.generation;
+		e.persisted.result = n->disk_fails ? -EIO : 0;
 		take(n, &e);
 		break;
 	case CORE_ACTION_RESOURCE_START:
@@ -75,6 +83,10 @@ static void carry_out(struct node *n, const struct core_action *a)
 		n->answer_at = ha_time_add(n->now, a->ask.wait_us);
 		n->asked++;
 		n->claims += a->ask.claim;
+		break;
+	case CORE_ACTION_PING:
+		if (n->arbiter && n->passing && ++n->pings % n->passing == 0)
+			n->ping = a->ping.operation;
 		break;
 	case CORE_ACTION_EVENT:
 		n->last[a->event.id] = a->event;
@@ -108,6 +120,14 @@ static void tick(struct node *n)
 	take(n, &(struct core_event){.type = CORE_EVENT_TICK});
 }
 
+static void arbiter_replies(struct node *n, uint32_t operation)
+{
+	take(n, &(struct core_event){.type = CORE_EVENT_ARBITER,
+				     .arbiter = {.asked = n->now,
+						 .operation = operation,
+						 .loss_percent = n->loss_percent}});
+}
+
 static void run(struct pair *p, uint8_t i, uint64_t us)
 {
 	struct node *n = &p->nodes[i];
@@ -117,14 +137,20 @@ static void run(struct pair *p, uint8_t i, uint64_t us)
 		ha_time next =
 			ha_time_min(ha_time_min(core_deadline(n->core), until), n->next_question);
 
+		if (n->ping) {
+			uint32_t operation = n->ping;
+
+			n->ping = 0;
+			arbiter_replies(n, operation);
+			continue;
+		}
 		if (n->ask.ask.operation)
 			next = ha_time_min(next, n->answer_at);
 		n->now = ha_time_max(next, n->now);
 		if (ha_time_reached(n->next_question, n->now)) {
 			n->next_question = ha_time_add(n->now, INTERVAL);
 			if (n->arbiter)
-				take(n, &(struct core_event){.type = CORE_EVENT_ARBITER,
-							     .arbiter = {n->now}});
+				arbiter_replies(n, 0);
 		} else if (n->ask.ask.operation && ha_time_reached(n->answer_at, n->now)) {
 			struct core_event e = {
 				.type = CORE_EVENT_ASKED,
@@ -149,6 +175,50 @@ static void run_both(struct pair *p, uint64_t us)
 static void step(struct pair *p, uint8_t i, const struct core_event *event)
 {
 	take(&p->nodes[i], event);
+}
+
+/* Keeps the heartbeat that node `i` would send now. */
+static void queue_heartbeat(struct pair *p, uint8_t i)
+{
+	struct node *n = &p->nodes[i];
+	const struct vector *v = core_vector(n->core, n->now);
+
+	n->queued = v->head;
+	n->queued_actual = v->group_actuals[0];
+	n->queued_intent = v->group_intents[0];
+}
+
+static void deliver_heartbeat(struct pair *p, uint8_t i)
+{
+	const struct node *n = &p->nodes[i];
+	const struct vector v = {.head = n->queued,
+				 .n_groups = 1,
+				 .group_actuals = &n->queued_actual,
+				 .group_intents = &n->queued_intent};
+
+	take(&p->nodes[1 - i],
+	     &(struct core_event){.type = CORE_EVENT_VECTOR, .vector.vector = &v});
+}
+
+/* The kernel of the other node answers a probe of node `i`, for an agent that does not run. */
+static void kernel_replies(struct pair *p, uint8_t i)
+{
+	const struct node *other = &p->nodes[1 - i];
+	struct core_event e = {.type = CORE_EVENT_PROBE_ANSWER};
+	struct core_self_info info;
+
+	core_self_info(p->nodes[i].core, p->nodes[i].now, &info);
+	e.probe.answer.from = other->config.self;
+	e.probe.answer.incarnation = info.incarnation;
+	e.probe.answer.from_incarnation = other->queued.incarnation;
+	e.probe.answer.stamp = p->nodes[i].now;
+	e.probe.answer.age_us = TIMEOUT;
+	take(&p->nodes[i], &e);
+}
+
+static void report_mac(struct pair *p, uint8_t i)
+{
+	take(&p->nodes[i], &(struct core_event){.type = CORE_EVENT_MACS, .macs = {1, {{2, i}}}});
 }
 
 /* Another life, with what is configured now. Returns what core_new() does. */
@@ -234,7 +304,8 @@ static void begin_pair(struct pair *p)
 		.drift_ppm = 1000,
 		.startup_wait_us = STARTUP,
 		.request_timeout_us = 2000000,
-		.nodes = {{.votes = 1, .hosts = true}, {.votes = 1, .hosts = true}},
+		.nodes = {{.name = "n0", .votes = 1, .hosts = true},
+			  {.name = "n1", .votes = 1, .hosts = true}},
 		.groups[0] = {.autostart = true, .n_nodes = 2, .nodes = {0, 1}},
 		.resources[0] = {.address = true,
 				 .start_timeout_us = 1000000,
@@ -250,6 +321,7 @@ static void begin_pair(struct pair *p)
 		n->now = n->next_question = (ha_time){5000000};
 		n->result = n->claimed = ASKED_NOBODY;
 		n->arbiter = true;
+		n->passing = 1;
 	}
 }
 

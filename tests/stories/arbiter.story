@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # Two nodes with an arbiter, mostly one of them alone (rules A1 to A8). Faults of both are the
 # simulator's (--two). A beat each 100 ms, silence counts after 300 ms, a lease lasts 360 ms, and a
-# node waits 1 s for the other one at its start.
+# node waits 1 s for the other one at its start. A probe round takes 40 ms and a claim 100 ms, so
+# that 9 rounds take 420 ms and 32 take 1340 ms.
 about arbiter
 
 define start $nodes...: for n in $nodes: start($n,no) = 0
@@ -28,7 +29,7 @@ condition $n has no event $names...: each name in $names: $n.last[EVENT_$name].i
 
 story alone after a start it serves what nobody answers for, and claims it first (A3, A5, A6)
 	n1 starts alone; n1 goes on for 900ms; n1 waits; n1.claims = 0
-	n1 goes on for 400ms; n1 serves; n1.claims = 1; n1.asked >= 4
+	n1 goes on for 400ms; n1 serves; n1.claims = 1; n1.asked >= 9
 	self(n1).alone; self(n1).lease_valid; self(n1).arbiter_asked.us
 
 story without an arbiter it has no view; when that ceases to answer, its lease ends (A3)
@@ -52,8 +53,8 @@ story whose address answers is served: it stays where it is, and the status says
 	group(n1).blocked = GROUP_BLOCK_ANSWERED; group(n1).answered_by = "02:aa"
 	severity(n1,EVENT_ADDRESS_ANSWERED) = EVENT_NOTICE
 	the questions of n1 for the address get UNCONFIRMED; n1 goes on for 1s; n1 waits
-	the questions of n1 for the address get NOBODY; n1 goes on for (LEASE - 100ms); n1 waits
-	n1 goes on for 400ms; n1 serves
+	the questions of n1 for the address get NOBODY; n1 goes on for 1200ms; n1 waits # it was alive
+	n1 goes on for 500ms; n1 serves
 
 story of two that claim at once the first in rank goes on (A6)
 	for n,does in n0,serves n1,waits
@@ -77,9 +78,9 @@ story the first in rank need not have the number 0 (A6, A8, J8)
 
 story what was not answered while the agent stood still counts for nothing (A5)
 	n1 starts alone; the questions of n1 for the address get ANSWERED; n1 goes on for 2s
-	the questions of n1 for the address get NOBODY; n1 goes on for (LEASE - 100ms)
+	the questions of n1 for the address get NOBODY; n1 goes on for 1200ms
 	set n1.now.us=(n1.now.us + 250ms) # no lease is over yet
-	n1 goes on for (LEASE - 100ms); n1 waits; n1 goes on for 500ms; n1 serves
+	n1 goes on for 1200ms; n1 waits; n1 goes on for 500ms; n1 serves
 
 story the later order wins here too, if nobody else answers for what did not stop (G17)
 	n1 starts alone; n1 goes on for 2s; set n1.stuck=yes
@@ -98,17 +99,17 @@ story cut off from each other they got different configurations, and both serve 
 	they hear each other; wait (LEASE + TIMEOUT); only n0 serves
 	group(n1).blocked = GROUP_BLOCK_ANSWERED
 	wait 3s; only n0 serves # so it stays, and the other one takes over as ever
-	n1 is not heard; n1 goes on for (2 * TIMEOUT + 2 * LEASE); n1 serves
+	n1 is not heard; n1 goes on for (2 * TIMEOUT + 1500ms); n1 serves
 
 story the lease of who is cut off counts from the first heartbeat that is missing (A5)
 	two nodes; both start and hear each other; only n0 serves
-	set n1.asked=0; they lose each other; n1 goes on for LEASE; n1 waits; n1.asked >= 2
-	n1 goes on for 200ms; n1 serves
+	set n1.asked=0; they lose each other; n1 goes on for 420ms; n1 waits; n1.asked >= 7
+	n1 goes on for 130ms; n1 serves; n1.last[EVENT_PROBES_UNANSWERED].arg[0] = 9
 
 story for a program nobody would answer: there it counts from the end of the timeout
 	two nodes; configure resources[r0].address=no; both start and hear each other
-	only n0 serves; they lose each other; n1 goes on for (TIMEOUT - 100ms + LEASE); n1 waits
-	n1 goes on for 400ms; n1 serves
+	only n0 serves; they lose each other; n1 goes on for (TIMEOUT + 320ms); n1 waits
+	n1 goes on for 200ms; n1 serves
 
 story a lost heartbeat or two: who answers for the address is asked, and nothing else follows
 	two nodes; both start and hear each other; clear n1.last n1.asked n1.claims
@@ -187,6 +188,133 @@ story a cold start does not wait for a peer that was absent, but still asks for 
 		two nodes; configure startup_wait_us=60s; start n0; n0 gets WAS_ALONE
 		the questions of n0 for the address get $result; the claims of n0 get $result
 		n0 goes on for LEASE; n0 waits; n0 goes on for 3s; n0 $does
+
+# ---- the evidence for a takeover, clean stops and confirmations ----
+
+define n0 is the owner: two nodes; both start and hear each other; only n0 serves
+define $n leaves: $n gets LEAVE; wait 1s; self($n).mode = NODE_MODE_STOPPED
+define $n boots: start($n,yes) = 0
+
+story a node whose control pings are lost takes nothing, although the arbiter answers (A5)
+	n0 is the owner; set n1.passing=0; they lose each other; wait 10s; only n0 serves
+
+story each lost control ping costs more rounds, up to 32 valid ones (A5)
+	for each,valid,before in 2,32,2500ms 3,32,3700ms
+		n0 is the owner; set n1.passing=$each; they lose each other
+		n1 goes on for $before; n1 waits; n1 goes on for 1s; n1 serves
+		n1.last[EVENT_PROBES_UNANSWERED].arg[0] = $valid
+
+story so does a loss of pings before the silence (A5)
+	n0 is the owner; set n1.loss_percent=4; they lose each other; wait 2s; n1 serves
+	n1.last[EVENT_PROBES_UNANSWERED].arg[0] = 17
+
+story a group without an address needs the control pings too (A5)
+	two nodes; configure resources[r0].address=no; both start and hear each other
+	set n1.passing=0; they lose each other; wait 10s; only n0 serves
+
+story a heartbeat from before the failover does not stop the new owner (A8)
+	n0 is the owner; they lose each other; the questions of n1 for the address get ANSWERED
+	wait 1s; call queue_heartbeat n0; set n0.arbiter=no
+	the questions of n1 for the address get NOBODY; wait 3s; n1 serves; n0 waits; clear n1.last
+	call deliver_heartbeat n0; wait 2s; n1 has no event GROUP_STOPPING
+
+story a current heartbeat does, if the other node does not hear this one (A8)
+	two nodes; start n0 n1; they hear each other; wait 2s; they lose each other; wait 2s
+	n0 serves; n1 serves; call queue_heartbeat n0; call deliver_heartbeat n0; wait 250ms; n1 waits
+
+story of two owners the lossy one gives way, whichever has the newer row (A8)
+	for lossy,healthy in n0,n1 n1,n0
+		n0 is the owner; they lose each other; wait 2s; n0 serves; n1 serves
+		set $lossy.loss_percent=60; wait 200ms; clear $healthy.last
+		$lossy is heard by $healthy; wait 600ms; they hear each other; wait 2s
+		$healthy serves; $lossy waits; $healthy has no event GROUP_STOPPING
+
+story a lossy owner that never hears the other one is not waited for without end (A8)
+	n0 is the owner; they lose each other; wait 2s; set n0.loss_percent=60; wait 200ms
+	n0 is heard by n1; wait 1s; n1 serves; wait 500ms; only n0 serves
+
+story the second node does not give way to a third machine (A8)
+	n1 starts alone; n1 goes on for 2s; the questions of n1 for the address get FOREIGN
+	n1 goes on for 3s; n1 serves; n1.last[EVENT_ADDRESS_ANSWERED].arg[0] = 1
+
+story nor to an unidentified one after the first node has stopped cleanly (A8)
+	n0 is the owner; n0 leaves; n1 serves; they lose each other
+	the questions of n1 for the address get ANSWERED; n1 goes on for 3s; n1 serves
+
+story a third machine delays a takeover until it has gone (A5)
+	n0 is the owner; they lose each other; the questions of n1 for the address get FOREIGN
+	n1 goes on for 3s; n1 waits; group(n1).blocked = GROUP_BLOCK_ANSWERED
+	the questions of n1 for the address get NOBODY; n1 goes on for 1200ms; n1 serves
+
+story after a clean stop a node takes nothing until it has heard the other one (A12)
+	n0 is the owner; n1 leaves; they lose each other; set n0.arbiter=no; n1 boots
+	wait 5s; only n0 serves; self(n1).awaits_peer; n1.last[EVENT_AWAITING_PEER].id
+	n1 boots; wait 5s; only n0 serves # however often it starts
+	set n0.arbiter=yes; they hear each other; wait 2s; only n0 serves; not self(n1).awaits_peer
+	they lose each other; n1 boots; n1 goes on for 3s; n1 serves
+
+story or until an administrator confirms that the other one is off (A12, A13)
+	n0 is the owner; n1 leaves; they lose each other; n1 boots; n1 goes on for 100ms
+	n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0
+	n1 goes on for 500ms; n1 serves # before the end of startup_wait
+
+story the node that stopped last may start alone, and the other one may not (A12)
+	n0 is the owner; n0 leaves; they lose each other; n1 leaves; n0 boots; n1 boots
+	wait 3s; n1 serves; n0 waits
+
+story a node that stops while its peer is silent may start alone (A12)
+	n0 is the owner; they lose each other; n1 goes on for 2s; n1 gets LEAVE; n1 goes on for 1s
+	n1 boots; n1 goes on for 2s; n1 serves
+
+story a stop that could not be recorded is not announced, so the arbiter is still needed (A12)
+	n0 is the owner; set n1.disk_fails=yes; n1 leaves; they lose each other; n0 serves
+	set n0.arbiter=no; wait 1s; n0 waits
+
+story a confirmation overrides replies in the name of the dead node, and missing probes (A13)
+	for result in ANSWERED UNCONFIRMED FOREIGN
+		two nodes; start n0 n1; call report_mac n0; they hear each other; wait 2s
+		they lose each other; the questions of n1 for the address get $result
+		n1 goes on for 3s; n1 waits
+		if ASKED_$result = ASKED_ANSWERED: group(n1).waits_node = n0
+		n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0
+		n1 goes on for 100ms; n1 serves; n1 goes on for 3s; n1 serves
+
+story a confirmation does not replace an arbiter that answers, and ends with the lease (A13)
+	n0 is the owner; they lose each other; the questions of n1 for the address get ANSWERED
+	n1 goes on for 2s; n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; n1 goes on for 1s
+	n1 serves; set n1.arbiter=no; n1 goes on for 1s; n1 waits
+	set n1.arbiter=yes; n1 goes on for 3s; n1 waits; group(n1).blocked = GROUP_BLOCK_ANSWERED
+
+story with an arbiter that answers, a confirmation still lets the lease outlast a restart (A13)
+	n0 serves and may stall for 5s; they lose each other; n0 goes on for 2s
+	n0 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n1; n0 goes on for 3s; not needs_daemon(n0)
+	the daemon of n0 restarts after 2s; n0 goes on for 1s; n0 has no event GROUP_STOPPING
+	set n0.arbiter=no; n0 goes on for (TIMEOUT + LEASE + 100ms); n0 waits
+
+story a confirmation is refused while heartbeats arrive in one direction (A13)
+	two nodes; start n0 n1; n0 is heard by n1; wait 2s; clear n1.last
+	n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; n1 has no event FENCE_BY_PERSON
+
+story a later life ends a confirmation even if it has never heard this one (A3, X11)
+	two nodes; set n0.arbiter=no n1.arbiter=no; both start and hear each other
+	they lose each other; n0 boots; wait 1s
+	n0 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n1; wait 2s; n0 serves
+	n1 boots; n1 is heard by n0; wait 200ms; n1 is not heard; wait (TIMEOUT + LEASE); n0 waits
+
+story a peer that comes and goes does not delay a view of one (A3)
+	two nodes; set n0.arbiter=no n1.arbiter=no; start n0 n1; wait 2s
+	they hear each other; wait 250ms; they lose each other; set n0.arbiter=yes
+	n0 goes on for (TIMEOUT + 50ms); self(n0).alone
+
+story a stalled peer is waited for only if it has a lease (A3, K11)
+	for leased in yes no
+		two nodes; configure stall_timeout_us=5s; both start and hear each other
+		they lose each other; call queue_heartbeat n1
+		if not $leased: set n1.queued.lease_epoch=0
+		call deliver_heartbeat n1
+		for time in 1..10: call kernel_replies n0; n0 goes on for 100ms
+		if $leased: not self(n0).alone
+		if not $leased: self(n0).alone
 
 story an arbiter is for equal votes and leases (A1)
 	for setting in nodes[n1].votes=2 takeover=TAKEOVER_FENCE

@@ -205,9 +205,14 @@ story an arbiter
 	it is UNPROTECTED with "forms no cluster with the other node and does not reach arbiter \
 		10.0.0.254"
 	two nodes with an arbiter; n1 is out as SILENT
-	g0 is blocked by ANSWERED; set g0.answered_by="02:00:00:00:00:02"
+	g0 is blocked by ANSWERED; set g0.answered_by="02:00:00:00:00:02" g0.waits_node=NODE_NONE
 	it is UNPROTECTED with "g0 is not started: another machine answers for its floating IP \
 		(02:00:00:00:00:02)"
+	set g0.waits_node=n1
+	it is UNPROTECTED with "the MAC of node n1 (02:00:00:00:00:02) answers for its IP. If that \
+		node has no power: holdfast fence confirm n1"
+	two nodes with an arbiter; n1 is out as SILENT; the quorum is lost; set awaited="n1"
+	it is UNPROTECTED with "stopped cleanly and has not heard n1 since"
 
 define the arbiter is $reach for $nodes...
 	for n in $nodes: set $n.connectivity.arbiter=ARBITER_REACH_$reach

@@ -453,6 +453,7 @@ static void carry_out(struct world *w, uint8_t i, const struct core_action *a)
 		break;
 	case CORE_ACTION_MONITOR: /* has been */
 		break;
+	case CORE_ACTION_PING:
 	case CORE_ACTION_ASK: /* never answered: a pair in this world cannot take over */
 		assert_true(w->config.arbiter);
 		break;

@@ -161,6 +161,27 @@ TEST(unknown_section)
 	assert_int_equal(decode(s, s->datagram, s->n, &SMALL), HB_REFUSED_FORMAT);
 }
 
+/* Appends section 11 with `bytes` of contents, and decodes the datagram. */
+static enum hb_refusal decode_with_macs(uint8_t bytes)
+{
+	struct sample *s = make_sample();
+	size_t end = s->n - WIRE_MAC_BYTES;
+
+	memcpy(s->datagram + end, (const uint8_t[]){SECTION_MACS, 0, bytes}, SECTION_BYTES);
+	memset(s->datagram + end + SECTION_BYTES, 2, bytes);
+	sign_again(s, s->n + SECTION_BYTES + bytes);
+	return decode(s, s->datagram, s->n, &SMALL);
+}
+
+TEST(macs)
+{
+	assert_int_equal(decode_with_macs(MAC_LIST_BYTES), HB_OK);
+	assert_int_equal(decode_with_macs(MAC_LIST_MAX * MAC_LIST_BYTES), HB_OK);
+	assert_int_equal(decode_with_macs(0), HB_REFUSED_FORMAT);
+	assert_int_equal(decode_with_macs(MAC_LIST_BYTES + 1), HB_REFUSED_FORMAT);
+	assert_int_equal(decode_with_macs((MAC_LIST_MAX + 1) * MAC_LIST_BYTES), HB_REFUSED_FORMAT);
+}
+
 /* The last section as a release reads it that does not know it: the rest counts. */
 TEST(unknown_skipped)
 {

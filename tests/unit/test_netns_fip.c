@@ -458,7 +458,7 @@ static uint8_t ask_group(struct world *w, struct resources *resources, uint32_t 
 {
 	const struct core_action action = {
 		.type = CORE_ACTION_ASK,
-		.ask = {.operation = operation, .group = 0, .wait_us = ASK_US}};
+		.ask = {.operation = operation, .group = 0, .wait_us = ASK_US, .all = true}};
 
 	n_told = 0;
 	resources_ask(resources, &action);
@@ -505,7 +505,10 @@ FIP_TEST(group)
 	shell("ip addr del 10.0.0.1/24 dev left");
 	assert_int_equal(ask_group(w, resources, 9), ASKED_ANSWERED); /* that is certain */
 	take_there(w, V6);
-	assert_int_equal(ask_group(w, resources, 10), ASKED_UNCONFIRMED);
+	assert_int_equal(ask_group(w, resources, 10), ASKED_NOBODY); /* by the one that is left */
+	shell("ip link set left down");
+	run_for(w, 50);
+	assert_int_equal(ask_group(w, resources, 11), ASKED_UNCONFIRMED);
 	resources_free(resources);
 	config_free(config);
 }

@@ -291,6 +291,7 @@ static const struct core_event samples[] = {
 	{.type = CORE_EVENT_LEAVE},
 	{.type = CORE_EVENT_STAY_STOPPED},
 	{.type = CORE_EVENT_WAS_ALONE},
+	{.type = CORE_EVENT_MACS, .macs = {2, {{2, 0, 0, 0, 0, 1}, {2, 3, 4, 5, 6, 7}}}},
 	{.type = CORE_EVENT_FENCE_DONE,
 	 .fence_done = {0xfffffff1, RESOURCE_RESULT_TIMEOUT, "still on"}},
 	{.type = CORE_EVENT_FENCE_CHECK, .fence_check = {1, FENCE_CHECK_ERROR, "wrong password"}},

@@ -108,9 +108,10 @@ static bool hears(const struct world *w, uint8_t node, uint8_t from)
 /* ---- what the drivers would do ---- */
 
 /* The arbiter answers the nodes that reach it now, unless the question cuts them off. */
-static void ask_arbiter(struct world *w, uint8_t node)
+static void ask_arbiter(struct world *w, uint8_t node, uint32_t operation)
 {
-	const struct core_event event = {.type = CORE_EVENT_ARBITER, .arbiter.asked = w->now};
+	const struct core_event event = {.type = CORE_EVENT_ARBITER,
+					 .arbiter = {.asked = w->now, .operation = operation}};
 
 	if (config_pings_arbiter(w->config) && ha_time_reached(w->met, w->now) &&
 	    !node_mask_has(w->arbiter_lost, node) &&
@@ -135,7 +136,7 @@ static void ask_network(struct world *w, uint8_t node, const struct core_action 
 				   .asked = {a->ask.operation, ASKED_NOBODY, NULL}};
 	node_mask apart = w->begun ? w->question->cut_off : 0;
 
-	for (uint8_t n = 0; n < w->config->n_nodes; n++)
+	for (uint8_t n = 0; !a->ask.listen && n < w->config->n_nodes; n++)
 		if (n != node && !node_mask_has(apart, n) && !node_mask_has(apart, node) &&
 		    runs(w, n, a->ask.group))
 			event.asked.result = ASKED_ANSWERED;
@@ -215,7 +216,10 @@ static bool carry_out(struct world *w, uint8_t node, const struct core_action *a
 	switch (a->type) {
 	case CORE_ACTION_SEND:
 		send_vector(w, node);
-		ask_arbiter(w, node);
+		ask_arbiter(w, node, 0);
+		break;
+	case CORE_ACTION_PING:
+		ask_arbiter(w, node, a->ping.operation);
 		break;
 	case CORE_ACTION_PERSIST:
 		core_durable(w->nodes[node].core, w->durable);

@@ -40,7 +40,7 @@ FOUND = {
     'results/holdfast-default': run(cut=[trial(1240)]),
     'results/holdfast-pair': run(cut=[trial(340)], off=[trial(360)]),
     'results/keepalived-default': run(cut=[trial(3400)], off=[trial(3000)]),
-    'results/keepalived-other': dict(run(cut=[trial(1700)]), set=['root=/nowhere', 'release=13']),
+    'results/keepalived-other': dict(run(cut=[trial(1360)]), set=['root=/nowhere', 'release=13']),
     'results/holdfast-agent': run(idle=[trial(3)], kill=[trial(4)], move=[trial(90)]),
     'results/holdfast-restart': run(restart=[trial(2)]),
     'results/keepalived-agent': run(kill=[trial(5, 1350)], restart=[trial(1800, 3)]),
@@ -78,8 +78,9 @@ def test_publish(tmp_path):
     assert '| ratio to keepalived |  | 1.22 |' in page, 'the ratio to keepalived is wrong'
     assert "| 1.22 of keepalived's | **not met** |" in page and '| 2.5 times | met |' in page, \
         'a goal is judged wrongly'
-    assert ('| beside keepalived of Debian 13: at most 0.15 | 0.2 | **not met** |' in page and
-            '| beside keepalived: at most 0.15 | 0.12 | met |' in page), 'a pair is judged wrongly'
+    assert ('| owner cut, beside keepalived of Debian 13: at most 0.2 | 0.25 | **not met** |' in page
+            and '| owner without power, beside keepalived: at most 0.2 | 0.12 | met |' in page), \
+        'a pair is judged wrongly'
     plots = sorted(os.listdir(f'{folder}/benchmarks'))
     assert len(plots) == 8 and all(f'(benchmarks/{p})' in page for p in plots), f'plots: {plots}'
     drawn = [open(f'{folder}/benchmarks/{p}', encoding='utf-8').read() for p in plots]
