@@ -159,7 +159,7 @@ bool alone_is_enough(const struct core *c)
 	return needs_no_arbiter(c) || (is_reached(c) && (!other->heard || is_idle(other)));
 }
 
-/* Rule A13: after a confirmation the lease stays long, but only for as long as the arbiter answers. */
+/* Rule A13: after a confirmation the lease stays long, but only while the arbiter answers. */
 static bool has_long_lease(const struct core *c)
 {
 	return needs_no_arbiter(c) || (is_confirmed_off(c) && is_reached(c));

@@ -58,7 +58,7 @@ static bool may_probe(const struct core *c)
 		(alone_in_view(c) && c->peers[other].heard && !core_same_objects(c, other)));
 }
 
-/* False if replies may have been missed since `at`: the agent stalled, or the node was not alone. */
+/* False if replies may have been missed since `at`: the agent stalled or was not alone. */
 static bool has_listened_since(const struct core *c, ha_time at)
 {
 	return may_probe(c) && !ha_time_before(at, c->alone_since) &&

@@ -119,7 +119,7 @@ uint8_t waive_confirm(struct core *c, const struct request *r)
 
 	if (is_self(c, r->target))
 		return ANSWER_BAD_TARGET;
-	/* rule A13: heartbeats in one direction, or a kernel with a lease, also show that it runs */
+	/* rule A13: heartbeats in one direction, or a kernel with a lease, show that it runs */
 	if (p->heard ||
 	    (c->cfg.arbiter && (alone_receives_peer(c) || (p->kernel.paths && p->kernel.leased))))
 		return ANSWER_TARGET_UP;

@@ -166,7 +166,7 @@ struct net_question {
 	uint64_t wait_us; /* for answers */
 	bool listen;	  /* nothing is sent; replies to earlier probes and announcements count */
 	/* The host whose reply matters; may be empty. Each probe is also sent by unicast to entry
-	 * `turn` (modulo their count), which passes a limit on broadcasts. A reply from another host
+	 * `turn` (modulo their count), which passes a limit on broadcasts. Another host's reply
 	 * does not end the question early, and gives FOREIGN. */
 	struct mac_list peer;
 	uint16_t turn;

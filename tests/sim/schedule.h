@@ -60,7 +60,7 @@ enum fault_type {
 	/* replicated volumes (volume.c) */
 	FAULT_COPY_CUT,	 /* no copy reaches the other one */
 	FAULT_COPY_SLOW, /* agents hear of them up to `value` us late, and they of agents */
-	/* two nodes with an arbiter (two_net.c); `kind`: TWO_INBOUND and TWO_OUTBOUND of the node */
+	/* two nodes with an arbiter (two_net.c); `kind`: enum two_direction, as bits */
 	FAULT_LOSSY, /* `value` permille are lost; in bursts, if `object` gives their cycle in ms */
 	FAULT_LAG,   /* each packet takes between half of `value` us and all of it longer */
 	FAULT_QUEUE, /* of `object` packets, each of which takes `value` us */
@@ -204,7 +204,7 @@ struct schedule {
 	uint64_t boot_us[NODES_MAX]; /* first start */
 	node_mask absent;	     /* never back again once the faults have ended */
 	uint8_t absence;	     /* enum absence */
-	/* two.c: what this node serves at the first time stays there, and only there, until the second */
+	/* two.c: between these times, what this node serves stays there and only there */
 	uint8_t healthy;
 	uint64_t healthy_from_us, healthy_until_us;
 	/* what happens */

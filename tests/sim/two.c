@@ -239,7 +239,7 @@ static uint64_t longest_double(const struct schedule *s)
 	return s->config.lease_us + s->config.lease_us / 500 + s->config.lease_margin_us;
 }
 
-/* Rule A8: the two cases in which the only node that can know of a conflict does not act at once. */
+/* Rule A8: the cases in which the only node that knows of a conflict does not act at once. */
 static uint64_t a8_wait_us(const struct world *w)
 {
 	const struct schedule *s = w->s;

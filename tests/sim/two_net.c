@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Impaired switch ports of two nodes with an arbiter: loss, delay, queues of limited capacity, and a
- * limit on broadcasts. They apply alike to heartbeats, kernel probes, ARP probes and pings.
+ * Impaired switch ports of two nodes with an arbiter: loss, delay, queues of limited capacity, and
+ * a limit on broadcasts. They apply alike to heartbeats, kernel probes, ARP probes and pings.
  */
 #include "tests/sim/world.h"
 

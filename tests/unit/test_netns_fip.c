@@ -4,6 +4,7 @@
  * The rest is told in tests/stories/netns_fip.story and netns_faults.story. */
 #include "tests/unit/fip_world.h"
 
+#include "include/deciders.h"
 #include "include/resource.h"
 #include "net/internal.h"
 
@@ -487,6 +488,7 @@ FIP_TEST(group)
 	struct config_report report;
 	struct config *config = NULL;
 	struct resources *resources = NULL;
+	struct mac_list macs = {0};
 	struct resource_host host = {
 		.types = (const struct resource_type *const[]){resource_types[0], NULL},
 		.net = w->net,
@@ -506,9 +508,19 @@ FIP_TEST(group)
 	assert_int_equal(ask_group(w, resources, 9), ASKED_ANSWERED); /* that is certain */
 	take_there(w, V6);
 	assert_int_equal(ask_group(w, resources, 10), ASKED_NOBODY); /* by the one that is left */
+	assert_false(net_fip_can_ask(w->net, config->resources[0].fip));
+	assert_true(net_fip_can_ask(w->net, config->resources[1].fip));
+	for (int i = 0; i < 3; i++) /* each interface counts once */
+		assert_true(net_fip_add_mac(w->net, config->resources[1].fip, &macs));
+	assert_int_equal(macs.n, 1);
 	shell("ip link set left down");
 	run_for(w, 50);
 	assert_int_equal(ask_group(w, resources, 11), ASKED_UNCONFIRMED);
+	config_check_probes(config, &report);
+	assert_int_equal(report.errors, 0);
+	strcpy((char *)config->resources[2].fip->interface, "lo");
+	config_check_probes(config, &report);
+	assert_int_equal(report.errors, 1);
 	resources_free(resources);
 	config_free(config);
 }

@@ -207,6 +207,15 @@ static void lose_power(struct world *w, uint8_t node)
 	w->nodes[node].core = core_free(w->nodes[node].core);
 }
 
+static void persist(struct world *w, uint8_t node)
+{
+	struct core_event done = {.type = CORE_EVENT_PERSISTED};
+
+	core_durable(w->nodes[node].core, w->durable);
+	done.persisted.generation = w->durable->generation;
+	(void)later(w, node, &done, w->question->times.disk_us);
+}
+
 /* False: the machine is off and the rest of its actions with it. */
 static bool carry_out(struct world *w, uint8_t node, const struct core_action *a)
 {
@@ -222,10 +231,7 @@ static bool carry_out(struct world *w, uint8_t node, const struct core_action *a
 		ask_arbiter(w, node, a->ping.operation);
 		break;
 	case CORE_ACTION_PERSIST:
-		core_durable(w->nodes[node].core, w->durable);
-		done = (struct core_event){.type = CORE_EVENT_PERSISTED,
-					   .persisted.generation = w->durable->generation};
-		(void)later(w, node, &done, times->disk_us);
+		persist(w, node);
 		break;
 	case CORE_ACTION_RESOURCE_START:
 	case CORE_ACTION_RESOURCE_STOP:
