@@ -162,7 +162,7 @@ static void verification(const struct render *render, const json_t *target)
 		{"unverified", "no, so its devices confirm nothing"},
 		{"reads-off", "no, a device reads off while the node runs"},
 		{"wrong-machine", "no, a device controls another machine"},
-		{"test-failed", "no, the power-cycle test failed"},
+		{"test-failed", "no, fencing or the power-cycle test failed"},
 		{"script", "only by the check of its script"},
 		{"seen-on", "read on while the node ran"},
 		{"identified", "read on, and the identity matches"},

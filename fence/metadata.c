@@ -160,6 +160,10 @@ int fence_metadata_parse(const char *text, size_t n, struct fence_metadata *ret,
 static bool ignores_plug(const struct fence_metadata *meta,
 			 const struct fence_device_config *device)
 {
+	/* These two do select a machine by the plug, although their metadata say otherwise. */
+	if (config_fence_agent_is(device, "fence_vmware") ||
+	    config_fence_agent_is(device, "fence_powerman"))
+		return false;
 	if (fence_metadata_find(meta, "port_as_ip"))
 		return !config_fence_parameter(device, "port_as_ip");
 	return !fence_metadata_find(meta, "plug") && !fence_metadata_find(meta, "port");

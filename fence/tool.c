@@ -285,14 +285,15 @@ static bool look(struct level *level)
 	return ok || failed(level, readable(level->work), "status");
 }
 
-/* Our own agents' `monitor` is their `status`. */
+/* Our own agents' `monitor` is their `status`, but the Redfish one also looks for ForceOff. */
 static bool check(struct level *level)
 {
 	struct fence_work *work = level->work;
 	struct fence_action monitor = {.name = "monitor", .extra = ""};
 
 	for (size_t i = 0; i < work->n; i++)
-		if (work->unit[i].kind != FENCE_UNIT_OWN)
+		if (work->unit[i].kind != FENCE_UNIT_OWN ||
+		    config_fence_agent_is(work->unit[i].device, "fence_holdfast_redfish"))
 			monitor.mask |= 1U << i;
 	if (monitor.mask && !fence_work_run(work, &monitor))
 		return failed(level, monitor.mask, "monitor");

@@ -137,6 +137,8 @@ static void collect_fencing(const struct question *q, uint8_t n)
 	fence_look(q, n, &info);
 	fact->fence_check = (uint8_t)fence_check_now(q, n, &info);
 	fact->fence_pending = fence_is_pending(q, n, &info);
+	fact->fence_survived =
+		fence_is_recorded_off(q, n, &info) && !config_storage_levels(q->config, n);
 	fact->fence_fault = *summary->fault ? summary->fault : NULL;
 	fact->fence_on_failure = *summary->on_failure ? summary->on_failure : NULL;
 	fact->fence_state = info.state;

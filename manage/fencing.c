@@ -40,7 +40,7 @@ static enum fence_check check_over_all(const struct core_fence_info *info, uint8
 								       : FENCE_CHECK_NORMAL;
 }
 
-static bool is_off(const struct question *q, uint8_t n, const struct core_fence_info *info)
+bool fence_is_recorded_off(const struct question *q, uint8_t n, const struct core_fence_info *info)
 {
 	struct core_peer_info peer;
 
@@ -57,7 +57,7 @@ void fence_look(const struct question *q, uint8_t target, struct core_fence_info
 	core_peer_info(q->core, target, q->now, &peer);
 	heard = peer.state != PEER_UNKNOWN && peer.state != PEER_SILENT && peer.state != PEER_LEFT;
 	if ((ret->state != FENCE_FAILED && ret->state != FENCE_DELAYED) ||
-	    (!heard && !is_off(q, target, ret)))
+	    (!heard && !fence_is_recorded_off(q, target, ret)))
 		return;
 	ret->state = FENCE_IDLE;
 	ret->executor = NODE_NONE;
@@ -150,7 +150,7 @@ json_t *status_fencing(const struct question *q)
 				    .state = fence_state_to_string((enum fence_state)info.state),
 				    .executor = names_node(q->config, info.executor),
 				    .wait_us = info.wait_us, .rounds = info.rounds,
-				    .off = is_off(q, n, &info),
+				    .off = fence_is_recorded_off(q, n, &info),
 				    .by_person = info.confirmed_by_person, .waived = info.waived));
 	}
 	return rows;

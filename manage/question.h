@@ -133,6 +133,8 @@ void fence_look(const struct question *q, uint8_t target, struct core_fence_info
  * are devices that nobody checks. */
 enum fence_check fence_check_now(const struct question *q, uint8_t target,
 				 const struct core_fence_info *info);
+/* The newest known incarnation of the node has been confirmed off. */
+bool fence_is_recorded_off(const struct question *q, uint8_t n, const struct core_fence_info *info);
 /* Members check the target, and none has verified or checked its devices yet. */
 bool fence_is_pending(const struct question *q, uint8_t target, const struct core_fence_info *info);
 

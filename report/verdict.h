@@ -64,6 +64,7 @@ struct verdict_node {
 	uint8_t fence_state;	      /* enum fence_state, of an order to fence it */
 	uint8_t fence_executor;	      /* node or NODE_NONE */
 	bool fence_pending;	      /* no member has verified its devices yet (X16) */
+	bool fence_survived;	      /* it was confirmed off in its present incarnation (X21) */
 	const char *fence_fault;      /* why a level is not trusted; NULL: none is faulty */
 	const char *fence_on_failure; /* why it could not be switched on again; NULL */
 	bool forgetful;		      /* it has lost its state, and does not count yet (P7) */

@@ -74,6 +74,8 @@ static void look_at_peer(struct fencing *fencing, uint8_t node, ha_time now)
 
 	peer->heard = fence_peer_is_heard(fencing, node, &info);
 	restarted = info.incarnation != peer->incarnation;
+	if (peer->heard)
+		fence_verify_survival(fencing, node, now);
 	if (!peer->heard || (was_heard && !restarted))
 		return;
 	if (restarted) {

@@ -82,6 +82,8 @@ struct fence_level {
 	uint8_t announced;	/* enum fence_verification, as in the last event */
 	uint8_t controls;	/* the node that a wrong device controls; NODE_NONE */
 	char fault[FENCE_TEXT]; /* why it is not trusted; "": not known since the start */
+	ha_time off_at;		/* when it last confirmed "off" (X21); HA_TIME_ZERO: never */
+	uint64_t off_incarnation;
 };
 
 struct fence_target {
@@ -204,6 +206,11 @@ void fence_verify_save(struct fencing *fencing);
 bool fence_verify_is_saved(const struct fencing *fencing);
 /* The evidence of a level may have changed; `text` is the detail for the event. */
 void fence_verify_changed(struct fencing *fencing, uint8_t target, uint8_t level, const char *text);
+/* The level has just confirmed that this incarnation of the target is off. */
+void fence_verify_confirmed(struct fencing *fencing, uint8_t target, uint8_t level,
+			    uint64_t incarnation);
+/* Distrusts each level whose confirmation the target, which is heard, has survived (X21). */
+void fence_verify_survival(struct fencing *fencing, uint8_t target, ha_time now);
 void fence_verify_step(struct fence_job *job, const struct fence_step *step);
 /* The readings of a finished job cannot be judged yet. */
 bool fence_verify_waits(const struct fencing *fencing, const struct fence_job *job, ha_time now);

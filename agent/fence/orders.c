@@ -165,6 +165,8 @@ static void off_ended(struct fencing *fencing, const struct fence_job *job)
 	ha_time *first = &fencing->targets[job->target].first_off[job->level];
 
 	fencing->on_at[job->target] = HA_TIME_ZERO;
+	if (job->end.ok && !job->stale)
+		fence_verify_confirmed(fencing, job->target, job->level, job->incarnation);
 	if (job->end.ok)
 		note_off(fencing, job->target, job->level, job->started);
 	else if (!first->us)
@@ -205,6 +207,7 @@ static void core_order(struct fencing *fencing, const struct core_action *action
 		.verb = action->fence.order == FENCE_ORDER_ON ? FENCE_VERB_ON : FENCE_VERB_OFF,
 		.target = action->fence.target,
 		.level = action->fence.level,
+		.incarnation = incarnation_of(fencing->host, action->fence.target),
 	};
 	char text[FENCE_TEXT];
 	int r;
@@ -283,7 +286,17 @@ static uint8_t join_power(uint8_t a, uint8_t b)
 	return a == FENCE_READ_OFF || b == FENCE_READ_OFF ? FENCE_READ_OFF : FENCE_READ_UNKNOWN;
 }
 
-/* The first level from `level` on that an order may use: none that is known to be wrong (X16). */
+/* Never a level that is known to be wrong, and an unverified one only if none is trusted (X16). */
+static bool may_cut(const struct fencing *fencing, uint8_t target, uint8_t level)
+{
+	enum fence_verification grade = fence_level_grade(fencing, target, level);
+	unsigned int all = (1U << fencing->host->config->nodes[target].n_fence_levels) - 1;
+
+	return fence_is_trusted(grade) ||
+	       (grade == FENCE_UNVERIFIED && fence_unverified_levels(fencing, target) == all);
+}
+
+/* The first level from `level` on that an order may use. */
 static uint8_t usable_level(const struct fencing *fencing, const struct fence_job *job,
 			    uint8_t level)
 {
@@ -291,7 +304,7 @@ static uint8_t usable_level(const struct fencing *fencing, const struct fence_jo
 		    !looks_at_all(job->verb);
 
 	while (cuts && level < fencing->host->config->nodes[job->target].n_fence_levels &&
-	       fence_is_faulty(fence_level_grade(fencing, job->target, level)))
+	       !may_cut(fencing, job->target, level))
 		level++;
 	return level;
 }
@@ -358,6 +371,7 @@ static void switched_off_by_hand(struct fencing *fencing, struct fence_job *job)
 	fencing->on_at[job->target] = HA_TIME_ZERO;
 	if (!job->stale && fence_is_trusted(fence_level_grade(fencing, job->target, job->level))) {
 		fencing->host->post(fencing->host, &event);
+		fence_verify_confirmed(fencing, job->target, job->level, job->incarnation);
 		return;
 	}
 	job->end.ok = false;
@@ -511,6 +525,7 @@ static bool can_look(const struct fencing *fencing, uint8_t target)
 static void conclude(struct fencing *fencing, uint8_t target, uint64_t incarnation, ha_time since)
 {
 	prove(fencing->host, target, incarnation, since);
+	fence_verify_confirmed(fencing, target, 0, incarnation);
 	if (fencing->host->config->fencing.off)
 		return;
 	if (!fencing->targets[target].on_failure[0])

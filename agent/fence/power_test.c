@@ -322,6 +322,18 @@ void fence_power_test_dispatch(struct fencing *fencing, ha_time now)
 		test->due = HA_TIME_NEVER;
 }
 
+static bool has_script(const struct fencing *fencing, const struct fence_job *job)
+{
+	const struct config *config = fencing->host->config;
+	const struct fence_level_config *level = &config->nodes[job->target].fence[job->level];
+
+	for (uint8_t i = 0; !job->stale && i < level->n_devices; i++)
+		if (config_fence_agent_is(&config->fencing.devices[level->devices[i].device],
+					  "fence_holdfast_script"))
+			return true;
+	return false;
+}
+
 void fence_power_test_job_ended(struct fencing *fencing, const struct fence_job *job)
 {
 	struct fence_power_test *test = &fencing->power_test;
@@ -334,6 +346,10 @@ void fence_power_test_job_ended(struct fencing *fencing, const struct fence_job 
 		release_order(fencing, false);
 		switch_power(fencing, FENCE_VERB_ON);
 	} else if (job->end.ok && !test->problem[0]) {
+		enter(test, POWER_TEST_RETURNING);
+	} else if (!test->problem[0] && has_script(fencing, job)) {
+		say_step(fencing, "wait",
+			 "a script cannot switch the node on; do that by hand now");
 		enter(test, POWER_TEST_RETURNING);
 	} else {
 		if (!job->end.ok && !job->stale)

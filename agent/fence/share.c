@@ -174,7 +174,8 @@ static void describe(const struct config *config, uint8_t target,
 		(void)snprintf(ret, FENCE_TEXT, "a device reads off although node %s is running",
 			       name);
 	else if (finding->fault == FENCE_TEST_FAILED)
-		(void)snprintf(ret, FENCE_TEXT, "the power-cycle test of node %s failed", name);
+		(void)snprintf(ret, FENCE_TEXT,
+			       "a real fencing or the power-cycle test of node %s failed", name);
 }
 
 /* False: `by` is not asked about `target`, or has not reported on it. */

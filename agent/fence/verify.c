@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Verification of fence devices (docs/fencing.md, rules X16 to X20): compares the readings of a
+ * Verification of fence devices (docs/fencing.md, rules X16 to X21): compares the readings of a
  * check with the target's heartbeats and identity, and keeps the result across restarts.
  */
 #include "agent/fence/internal.h"
 
 #include "agent/files/files.h"
+#include "include/resource.h"
 #include "util/clock.h"
 #include "util/file.h"
 #include "util/hash.h"
@@ -21,6 +22,8 @@
 #define IDENTITY_WAIT_US (2 * USEC_PER_SEC)	  /* an older version never sends its identity */
 #define SAVE_LIMIT_US	 (30 * USEC_PER_SEC)
 #define SAVE_AGAIN_US	 (10 * USEC_PER_SEC)
+#define SURVIVAL_US	 (2 * USEC_PER_SEC) /* beyond the detection time; a BMC may be early */
+#define SURVIVAL_POLL_US (500 * USEC_PER_MSEC)
 
 /* ---- questions ---- */
 
@@ -32,16 +35,20 @@ bool fence_peer_is_heard(const struct fencing *fencing, uint8_t node, struct cor
 	return ret->state != PEER_UNKNOWN && ret->state != PEER_SILENT;
 }
 
-bool fence_runs_group(const struct fencing *fencing, uint8_t node, uint16_t *ret_group)
+static bool is_assigned(const struct fencing *fencing, uint16_t group, uint8_t node)
 {
-	const struct host *host = fencing->host;
 	struct core_group_info info;
 
-	for (uint16_t g = 0; g < host->config->n_groups; g++) {
-		core_group_info(host->core, g, clock_boot(), &info);
+	core_group_info(fencing->host->core, group, clock_boot(), &info);
+	return info.current == node ||
+	       (info.intent.wanted == WANTED_ONLINE && info.intent.owner == node);
+}
+
+bool fence_runs_group(const struct fencing *fencing, uint8_t node, uint16_t *ret_group)
+{
+	for (uint16_t g = 0; g < fencing->host->config->n_groups; g++) {
 		*ret_group = g;
-		if (info.current == node ||
-		    (info.intent.wanted == WANTED_ONLINE && info.intent.owner == node))
+		if (is_assigned(fencing, g, node))
 			return true;
 	}
 	return false;
@@ -226,6 +233,49 @@ void fence_verify_changed(struct fencing *fencing, uint8_t target, uint8_t l, co
 	fence_check_publish(fencing, target);
 }
 
+/* ---- nodes that survive their fencing (rule X21) ---- */
+
+void fence_verify_confirmed(struct fencing *fencing, uint8_t target, uint8_t l,
+			    uint64_t incarnation)
+{
+	struct fence_level *level = &fencing->targets[target].levels[l];
+
+	if (config_storage_levels(fencing->host->config, target) & 1U << l)
+		return;
+	level->off_at = clock_boot();
+	level->off_incarnation = incarnation;
+	if (fencing->peers[target].heard)
+		fencing->peers_at = clock_boot();
+}
+
+void fence_verify_survival(struct fencing *fencing, uint8_t target, ha_time now)
+{
+	struct core_cluster_info cluster;
+	struct core_peer_info info;
+
+	core_cluster_info(fencing->host->core, now, &cluster);
+	core_peer_info(fencing->host->core, target, now, &info);
+	for (uint8_t l = 0; l < fencing->targets[target].n_levels; l++) {
+		struct fence_level *level = &fencing->targets[target].levels[l];
+
+		if (!level->off_at.us || level->off_incarnation != info.incarnation)
+			continue;
+		if (ha_time_since(info.alive_at, level->off_at) <=
+		    cluster.timeout_us + SURVIVAL_US) {
+			fencing->peers_at =
+				ha_time_min(fencing->peers_at, ha_time_add(now, SURVIVAL_POLL_US));
+			continue;
+		}
+		level->off_at = HA_TIME_ZERO;
+		(void)fence_evidence_add_test(&level->evidence, level->evidence.test_number + 1,
+					      FENCE_TEST_NOT_PASSED);
+		(void)snprintf(level->fault, sizeof level->fault,
+			       "node %s kept running although its devices confirmed off",
+			       fencing->host->config->nodes[target].name);
+		fence_verify_changed(fencing, target, l, level->fault);
+	}
+}
+
 /* ---- readings ---- */
 
 void fence_verify_step(struct fence_job *job, const struct fence_step *step)
@@ -241,11 +291,20 @@ void fence_verify_step(struct fence_job *job, const struct fence_step *step)
 	}
 }
 
-/* Only a run in which every device answered, and no agent was refused, is evidence. */
-static bool has_readings(const struct fence_job *job)
+/*
+ * Only a run in which every device answered, and no agent was refused, can establish trust. That
+ * all outlets read "off" counts against the level also if a later step has failed.
+ */
+static bool has_readings(const struct fencing *fencing, const struct fence_job *job)
 {
-	return (job->verb == FENCE_VERB_CHECK || job->verb == FENCE_VERB_TEST) && job->end.ok &&
-	       !job->stale;
+	const struct fence_level *level = &fencing->targets[job->target].levels[job->level];
+
+	if ((job->verb != FENCE_VERB_CHECK && job->verb != FENCE_VERB_TEST) || job->stale)
+		return false;
+	for (uint8_t i = 0; !job->end.ok && i < level->evidence.n_devices; i++)
+		if (job->seen[i].power != FENCE_READ_OFF)
+			return false;
+	return true;
 }
 
 /*
@@ -279,7 +338,7 @@ bool fence_verify_waits(const struct fencing *fencing, const struct fence_job *j
 	struct core_cluster_info cluster;
 	struct core_peer_info info;
 
-	if (!has_readings(job) || job->target == fencing->host->self ||
+	if (!has_readings(fencing, job) || job->target == fencing->host->self ||
 	    !fence_peer_is_heard(fencing, job->target, &info) ||
 	    info.incarnation != job->heard_incarnation)
 		return false;
@@ -301,6 +360,45 @@ static bool off_is_plausible(const struct fencing *fencing, const struct fence_j
 	       !fence_runs_group(fencing, job->target, &group);
 }
 
+static bool runs_disk(const struct fencing *fencing, uint8_t node)
+{
+	const struct config *config = fencing->host->config;
+
+	for (uint16_t r = 0; r < config->n_resources; r++)
+		if (strcmp(config->resources[r].type->name, "disk") == 0 &&
+		    is_assigned(fencing, config->resources[r].group, node))
+			return true;
+	return false;
+}
+
+/* Replaces the readings of storage devices that would be misunderstood as power readings (X17). */
+static void interpret_storage(const struct fencing *fencing, struct fence_job *job)
+{
+	const struct config *config = fencing->host->config;
+	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
+	uint8_t n = config_fence_outlets(config, &config->nodes[job->target].fence[job->level],
+					 outlets);
+	bool on = false, off = false;
+
+	for (uint8_t i = 0; job->end.ok && i < n; i++) {
+		uint8_t *power = &job->seen[i].power;
+
+		if (outlets[i].device->cuts == FENCE_CUTS_POWER) {
+			on = on || *power == FENCE_READ_ON;
+			off = off || *power == FENCE_READ_OFF;
+		} else if (config_fence_agent_is(outlets[i].device, "fence_holdfast_scsi") &&
+			   !runs_disk(fencing, job->target)) {
+			/* The owner's reservation keeps the node out; no plug can be wrong. */
+			*power = FENCE_READ_ON;
+		}
+	}
+	/* Access to the storage is no second power supply. */
+	for (uint8_t i = 0; off && !on && i < n; i++)
+		if (outlets[i].device->cuts == FENCE_CUTS_STORAGE &&
+		    job->seen[i].power == FENCE_READ_ON)
+			job->seen[i].power = FENCE_READ_UNKNOWN;
+}
+
 /* Why a device is not trusted, or what else is to be said about it; "" if there is nothing. */
 static void describe(const struct fencing *fencing, const struct fence_job *job, uint8_t i,
 		     uint8_t controls, char ret[FENCE_TEXT])
@@ -318,14 +416,15 @@ static void describe(const struct fencing *fencing, const struct fence_job *job,
 			       "controls node %s, not node %s. Correct its address",
 			       config->nodes[controls].name, name);
 	else if (state == FENCE_WRONG_MACHINE)
-		(void)snprintf(ret, FENCE_TEXT,
-			       "controls another machine (%s), not node %s. Correct its address",
-			       *job->seen[i].machine ? job->seen[i].machine : "now unidentified",
-			       name);
+		(void)snprintf(
+			ret, FENCE_TEXT,
+			"controls another machine (%.80s), not node %s. Correct its address, "
+			"or see check_identity",
+			*job->seen[i].machine ? job->seen[i].machine : "now unidentified", name);
 	else if (grade == FENCE_TEST_FAILED)
 		(void)snprintf(ret, FENCE_TEXT,
-			       "the power-cycle test of node %s failed. Correct the fault and "
-			       "repeat the test",
+			       "a real fencing or the power-cycle test of node %s failed. Correct "
+			       "the fault and run the test",
 			       name);
 	else if (state == FENCE_READS_OFF && !fence_is_trusted(grade))
 		(void)snprintf(
@@ -379,8 +478,9 @@ void fence_verify_ended(struct fencing *fencing, struct fence_job *job)
 	uint8_t controls[FENCE_LEVEL_DEVICES_MAX] = {0};
 	bool ok = true;
 
-	if (!has_readings(job))
+	if (!has_readings(fencing, job))
 		return;
+	interpret_storage(fencing, job);
 	level->controls = NODE_NONE;
 	for (uint8_t i = 0; i < level->evidence.n_devices; i++) {
 		readings[i].power = job->seen[i].power;

@@ -234,15 +234,19 @@ static int ipmi_order(void *device, enum fence_order order, ha_time until,
 	return r;
 }
 
-/* The command is optional. A busy BMC, or one that does not respond, is an error nevertheless. */
+/*
+ * The command is optional, and BMCs refuse it with various codes. A BMC that is busy or starting,
+ * or that does not respond, is an error nevertheless.
+ */
 static bool has_no_guid(fiid_obj_t answer)
 {
 	uint64_t code = 0;
 
 	return fiid_obj_get(answer, "comp_code", &code) == 1 &&
-	       (code == IPMI_COMP_CODE_INVALID_COMMAND ||
-		code == IPMI_COMP_CODE_REQUESTED_SENSOR_DATA_OR_RECORD_NOT_PRESENT ||
-		code == IPMI_COMP_CODE_REQUEST_PARAMETER_NOT_SUPPORTED);
+	       code != IPMI_COMP_CODE_COMMAND_SUCCESS && code != IPMI_COMP_CODE_NODE_BUSY &&
+	       code != IPMI_COMP_CODE_COMMAND_TIMEOUT &&
+	       code != IPMI_COMP_CODE_BMC_INITIALIZATION_IN_PROGRESS &&
+	       code != IPMI_COMP_CODE_DEVICE_IN_FIRMWARE_UPDATE_MODE;
 }
 
 /* Prints the GUID in wire order, because vendors disagree about the order of its bytes. */

@@ -731,11 +731,11 @@ groups = {self.groups or self.default_groups()};
                 for level in target['levels'] for device in level['devices']]
 
     def wait_fencing_verified(self):
-        """Every node has judged every device: it is trusted, faulty, or does not respond."""
+        """Every node has judged every device: it is trusted or faulty."""
         def judged(node):
             devices = self.fence_devices(node)
             return devices is not None and all(
-                d.get('verification') != 'unverified' or d['status'] == 'Error' for d in devices)
+                d.get('verification') != 'unverified' for d in devices)
         for n in self.names:
             self.wait(f'{n} to verify the fence devices', lambda n=n: judged(n))
 

@@ -243,9 +243,9 @@ def test_disk_owner_cut_off(use_cluster):
     c.ready('db')
     owner = c.group('n1', 'db')['current']
     left = other(c, owner)
-    for n in set(c.names) - {owner}:
-        c.wait(f'{n} to verify the fencing of {owner}', lambda n=n: [
-            d['verification'] for d in c.fence_devices(n, owner)] == ['seen-on'])
+    for n in c.names:  # also of the standby nodes, which the reservation keeps out
+        c.wait(f'{n} to verify the fencing of the other nodes', lambda n=n: {
+            d['verification'] for d in c.fence_devices(n) or []} == {'seen-on'})
     c.power_off(owner)
     c.wait_group(left, 'db', current=[n for n in c.names if n != owner])
     said = [e['text'] for e in c.events(left, 'fence-confirmed')]

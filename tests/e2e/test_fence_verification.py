@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Fence devices that are connected to nothing, or to another machine."""
+import concurrent.futures
 import contextlib
 import json
 import os
@@ -7,7 +8,7 @@ import pathlib
 
 import pytest
 
-from lib import check
+from lib import BUILD, Varlink, check
 from power import Powered, peers
 from test_fencing import failed_order, fencing, not_taken_over, other, watched
 
@@ -45,6 +46,11 @@ def is_saved(c, node):
         ledger = pathlib.Path(c.dir, node, 'state/fence-verification').read_text(encoding='ascii')
         return failed_with_two_outlets in ledger and ledger.count(seen_on) == 2
     return False
+
+
+def has_tried_on(c, node):
+    with Varlink(c.socket(node)) as agent:
+        return any(o['order'] == 'on' for o in agent.call('FenceHistory')['parameters']['orders'])
 
 
 def apply(c):
@@ -102,6 +108,35 @@ def test_swapped_bmcs(use_cluster):
     check(c.offs(standby) and not c.offs(owner), f'{c.power_log("n1")}, {c.power_log("n2")}')
     wait_verification(c, standby, 'power-cycled')
     check(c.wait_stable() == owner, 'the group has moved')
+
+
+@pytest.mark.slow
+def test_node_survives_its_fencing(use_cluster):
+    """A script that reports success without effect is not trusted until it passes the test."""
+    c = Powered()
+    for n in c.names:
+        c.program(f'{c.dir}/stop-{n}', '#!/bin/sh\n[ "$CLP_FORCESTOP_MODE" = 0 ] || '
+                  '[ ! -e DIR/repaired ] || DIR/NODE.bmc/machine 0\n', node=n)
+        c.devices[f'bmc-{n}'] = (f'agent = "{BUILD}/bin/fence_holdfast_script"; '
+                                 f'parameters = {{ script = "{c.dir}/stop-{n}"; }};')
+    use_cluster(c.up())
+    owner = c.wait_stable()
+    standby = other(c, owner)
+    c.cli(owner, 'fence', 'off', standby, '--yes')
+    wait_verification(c, standby, 'test-failed')
+    wait_verdict(c, owner, f'node {standby} was confirmed off but is still a member')
+    check(c.cli(owner, 'fence', 'off', standby, '--yes', check=False).returncode != 0,
+          'the script is still used')
+
+    peers.write(f'{c.dir}/repaired', '')
+    c.wait_stable()
+    with concurrent.futures.ThreadPoolExecutor(1) as pool:
+        test = pool.submit(c.cli, owner, 'fence', 'test', standby, '--power-cycle', '--yes')
+        c.wait('the test to try "on"', lambda: test.done() or has_tried_on(c, owner))
+        c.come_up_now(standby)
+        test.result()
+    wait_verification(c, standby, 'power-cycled')
+    c.wait('the warning to end', lambda: 'confirmed off but' not in json.dumps(c.status(owner)))
 
 
 @pytest.mark.slow

@@ -35,6 +35,7 @@ class Bmc17(threading.Thread):
         self.power, self.orders, self.sealed, self.ended = 1, [], 0, False
         self.console = self.client_random = self.random = self.role = self.k1 = self.k2 = b''
         self.sequence = 0
+        self.refusal = b'\xc1'  # the completion code for other commands
         self.start()
 
     def run(self):
@@ -111,6 +112,6 @@ class Bmc17(threading.Thread):
             self.power = {0: 0, 1: 1}.get(m[6], self.power)
             said = b'\0'
         else:
-            said = b'\0' if (function, number) == (6, 0x3c) else b'\xc1'
+            said = b'\0' if (function, number) == (6, 0x3c) else self.refusal
         head, rest = bytes((m[3], (function | 1) << 2)), bytes((m[0], m[4], number)) + said
         return head + checksum(head) + rest + checksum(rest)

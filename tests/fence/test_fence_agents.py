@@ -183,6 +183,8 @@ def test_ipmi_cipher_17(start_peer):
         assert bmc.orders == [0] and bmc.sealed >= 8, f'{bmc.orders}, {bmc.sealed}'
     expect(agent('ipmi', action='status', **lan(bmc, cipher=3, **PATIENT)), 1, 'cipher suite 3', within=PROMPT)
     assert not expect(agent('ipmi', action='identify', **params), 0).out  # it has no such command
+    for bmc.refusal, status in ((b'\xc0', 1), (b'\xd4', 0), (b'\xff', 0), (b'\xc1', 0)):
+        assert not expect(agent('ipmi', action='identify', **params), status).out  # c0: busy
     bmc.power = 1
     # It is refused by suite 17, and 3 is not there: it must say so, and not try for ever.
     expect(agent('ipmi', action='off', **lan(bmc, cipher='auto', password='wrong', workaround_flags='none', **PATIENT)), 1, within=PROMPT)

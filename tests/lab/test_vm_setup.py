@@ -95,6 +95,14 @@ def served(restart=False):
         print(f'{lost}, as agents start slowly here', flush=True)
 
 
+def fencing_is_verified():
+    """A node that loses its power before that is not fenced."""
+    with contextlib.suppress(ValueError, KeyError, lab.Fail):
+        nodes = json.loads(guest(1, 'holdfast status --json', 30, check=False))['fencing']
+        return len(nodes) == len(MACHINES) and all(n['check'] == 'Normal' for n in nodes)
+    return False
+
+
 def answers():
     return not subprocess.run(lab.ns(f'ping -c 1 -W 1 {ADDRESS}'), stdout=subprocess.DEVNULL, check=False).returncode
 
@@ -138,6 +146,7 @@ def test_enable_fencing():
         apply(lambda text: re.sub(r'name = "vm(\d)";', r'name = "vm\1"; fence = ( { devices = "bmc\1"; } );', text).replace(
             'cluster = {', fence_devices(MACHINES) + '\ncluster = {\n takeover = "fence";', 1))
         wait_members(1, 2, 3)
+    wait('the fence devices to be verified', fencing_is_verified)
     told = guest(1, 'holdfast status --json || [ $? = 1 ]')  # 1: degraded, as while an agent that has just restarted takes no commands yet
     owner = int(json.loads(told)['groups'][0]['current'][2:])
     lab.power(owner, 'off')

@@ -299,6 +299,10 @@ story the devices of a node are not verified, or not trusted
 	set n1.fence_check=FENCE_CHECK_NORMAL # a later level is the faulty one
 	it is DEGRADED with "fencing of node n1 is degraded: bmc: controls node n0"
 
+story a node has survived its fencing
+	two nodes that fence; set n1.fence_survived=yes
+	it is UNPROTECTED with "node n1 was confirmed off but is still a member"
+
 story a fenced node could not be switched on again
 	two nodes that fence; set g1.current=n0; n1 is out as SILENT
 	set n1.fence_on_failure="bmc: power is off"

@@ -483,6 +483,63 @@ AGENT_TEST(by_hand_unverified)
 	assert_log("n1 n2 1 off\nn1 n2 2 off\nn1 n2 2 off\n");
 }
 
+/* The unverified level might switch off another machine, and there is no need to risk that. */
+AGENT_TEST(by_hand_prefers_trusted)
+{
+	f->fencing->targets[1].levels[0].evidence.device[0] = FENCE_UNVERIFIED;
+	assert_true(done_by_hand(f, FENCE_VERB_OFF, CONFIRMED));
+	assert_int_equal(await(f, CORE_EVENT_FENCED)->event.fenced.level, 1);
+	assert_log("n1 n2 2 off\n");
+}
+
+#define READS(outlet, state)                                                      \
+	"echo '{\"device\":\"d1\",\"step\":\"status\",\"ok\":true,\"took_us\":1," \
+	"\"outlet\":" outlet ",\"state\":\"" state "\"}'\n"
+
+/* Tests the only level of this node, which certainly runs, and returns its grade. */
+static enum fence_verification test_own_level(struct fixture *f, const char *text)
+{
+	const struct fence_order_by_hand wish = {
+		.verb = FENCE_VERB_TEST, .end = on_end, .userdata = f};
+	char why[FENCE_WHY];
+
+	f->config.nodes[0].n_fence_levels = 1;
+	assert_int_equal(fence_check_rebuild(f->fencing), 0);
+	f->fencing->check_at[1] = HA_TIME_NEVER;
+	script(f, text);
+	assert_int_equal(fencing_order(f->fencing, &wish, why), 0);
+	await_end(f);
+	return fence_level_grade(f->fencing, 0, 0);
+}
+
+AGENT_TEST(off_counts_in_a_failed_check)
+{
+	assert_int_equal(test_own_level(f, READS("0", "on") FAILED), FENCE_UNVERIFIED);
+	assert_int_equal(test_own_level(f, READS("0", "on") END("done", "on")), FENCE_SEEN_ON);
+	assert_int_equal(test_own_level(f, FAILED), FENCE_SEEN_ON);
+	assert_int_equal(test_own_level(f, READS("0", "off") FAILED), FENCE_READS_OFF);
+}
+
+/* The owner of a disk has reserved it, so the other nodes cannot write to it. */
+AGENT_TEST(reservation_keeps_standby_out)
+{
+	f->config.fencing.devices[0].cuts = FENCE_CUTS_STORAGE;
+	assert_int_equal(test_own_level(f, READS("0", "off") END("done", "off")), FENCE_UNVERIFIED);
+	f->config.fencing.devices[0].agent = text_of("fence_holdfast_scsi");
+	assert_int_equal(test_own_level(f, READS("0", "off") END("done", "off")), FENCE_SEEN_ON);
+}
+
+AGENT_TEST(storage_is_no_power_supply)
+{
+	f->config.fencing.devices[1].cuts = FENCE_CUTS_STORAGE;
+	f->config.nodes[0].fence[0] =
+		(struct fence_level_config){.n_devices = 2, .devices = {{0}, {1}}};
+	assert_int_equal(test_own_level(f, READS("0", "on") READS("1", "on") END("done", "on")),
+			 FENCE_SEEN_ON);
+	assert_int_equal(test_own_level(f, READS("0", "off") READS("1", "on") END("done", "on")),
+			 FENCE_READS_OFF);
+}
+
 AGENT_TEST(by_hand_refused)
 {
 	assert_int_equal(by_hand(f, FENCE_VERB_OFF, 2), -EINVAL);

@@ -475,6 +475,15 @@ TOOL_TEST(check)
 	looks(w, FENCE_VERB_CHECK, "d2:2: monitor: ERROR: Failed: no plug");
 }
 
+/* Only its "monitor" notices a BMC that does not offer ForceOff. */
+TOOL_TEST(check_of_redfish)
+{
+	use_agent(w, "fence_holdfast_redfish");
+	add(w, "ok", "1");
+	looks(w, FENCE_VERB_CHECK, NULL);
+	assert_calls("ok 1 monitor\nok 1 status\n");
+}
+
 TOOL_TEST(test)
 {
 	add(w, "ok", "1");
@@ -586,6 +595,10 @@ TOOL_TEST(plug_is_ignored)
 	fails(w, FENCE_VERB_CHECK, "ignores plugs");
 	fails(w, FENCE_VERB_OFF, "ignores plugs");
 	w->parameters[0][1] = text_of("port_as_ip=1");
+	confirms(w);
+	w->parameters[0][1] = NULL;
+	use_agent(w, "fence_powerman"); /* it has the same metadata, but does use the plug */
+	w->config.fencing.devices[0].agent = w->agent;
 	confirms(w);
 }
 
