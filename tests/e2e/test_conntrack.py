@@ -103,7 +103,7 @@ monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n
             text = 'Sync {' + f.read().partition('\nSync {')[2].partition('\n.EE')[0]
         here, there = self.address(node, 0), self.address(other(self, node), 0)
         outside = ''.join(f'\nIPv4_address {self.address(n, 1)}' for n in self.names)
-        for old, new in (('Address Ignore {', 'Address Ignore {' + outside), ('10.0.0.1\n', f'{here}\n'), ('10.0.0.2\n', f'{there}\n'), ('/run/lock', f'{self.dir}/{node}'),
+        for old, new in (('Address Ignore {', 'Address Ignore {' + outside), ('10.0.0.1\n', f'{here}\n'), ('10.0.0.2\n', f'{there}\n'),
                          ('/run/', f'{self.dir}/{node}/'), ('General {', 'General {\n    Systemd no')):
             check(old in text, f'the page has no {old} any more')
             text = text.replace(old, new)
