@@ -39,13 +39,27 @@ static void stop_waiting(struct net *net, struct gateway *g)
 	g->waiting = false;
 }
 
+/* The default gateway on the interface of `from`; without a family if there is none. */
+static struct net_ip find_default(struct net *net, const struct net_address *from)
+{
+	/* Retired and reserved addresses, which only a default route leads to (RFC 7526, RFC 9637).
+	 * One lookup avoids the dump of a table that may have a million routes. */
+	static const uint8_t far4[4] = {192, 88, 99, 1}, far6[16] = {0x3f, 0xff, [15] = 1};
+	const int family = from->ip.family;
+	const struct net_ip far = net_ip_from(family, family == AF_INET ? far4 : far6);
+	struct net_next_hop hop;
+
+	if (netlink_next_hop_get(&net->netlink, &far, from, &hop) < 0 || hop.link != from->link ||
+	    net_ip_equal(&hop.address, &far))
+		return (struct net_ip){.family = AF_UNSPEC};
+	return hop.address;
+}
+
 static void look_up(struct net *net, struct gateway *g, const struct fip *f, ha_time now)
 {
-	struct net_ip ip = {0};
+	const struct net_ip ip = find_default(net, &f->address);
 
 	g->looked_up = now;
-	if (netlink_gateway_get(&net->netlink, g->link, &f->address.ip, &ip) < 0)
-		ip.family = AF_UNSPEC;
 	if (net_ip_equal(&ip, &g->ip))
 		return;
 	stop_waiting(net, g);

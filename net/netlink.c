@@ -392,15 +392,19 @@ static int take_route(const struct nlmsghdr *message, void *arg)
 }
 
 int netlink_next_hop_get(struct netlink *n, const struct net_ip *destination,
-			 struct net_next_hop *ret)
+			 const struct net_address *from, struct net_next_hop *ret)
 {
+	const size_t size = net_ip_size(destination->family);
 	struct rtmsg body = {.rtm_family = destination->family,
-			     .rtm_dst_len = net_ip_bits(destination->family)};
+			     .rtm_dst_len = net_ip_bits(destination->family),
+			     .rtm_src_len = from ? net_ip_bits(destination->family) : 0};
 	_cleanup_msg_ struct nl_msg *msg = new_message(RTM_GETROUTE, NLM_F_ACK, &body, sizeof body);
 	int r;
 
-	if (!msg ||
-	    put_bytes(msg, RTA_DST, destination->bytes, net_ip_size(destination->family)) < 0)
+	if (!msg || put_bytes(msg, RTA_DST, destination->bytes, size) < 0)
+		return -ENOMEM;
+	if (from && (put_bytes(msg, RTA_SRC, from->ip.bytes, size) < 0 ||
+		     put_bytes(msg, RTA_OIF, &from->link, sizeof from->link) < 0))
 		return -ENOMEM;
 	*ret = (struct net_next_hop){0};
 	r = netlink_request(n, msg, take_route, ret);
@@ -427,45 +431,6 @@ int netlink_link_get(struct netlink *n, int index, struct net_link *ret)
 	if (link.index != index)
 		return -ENODEV;
 	*ret = link;
-	return 0;
-}
-
-struct next_hop {
-	int link;
-	struct net_ip ip;
-};
-
-static int take_next_hop(const struct nlmsghdr *message, void *arg)
-{
-	struct next_hop *hop = arg;
-
-	return netlink_parse_gateway(message, &hop->link, &hop->ip);
-}
-
-int netlink_gateway_get(struct netlink *n, int link, const struct net_ip *source,
-			struct net_ip *ret)
-{
-	/* Retired and reserved addresses, which only a default route leads to (RFC 7526, RFC 9637).
-	 * One lookup avoids the dump of a table that may have a million routes. */
-	static const uint8_t far4[4] = {192, 88, 99, 1}, far6[16] = {0x3f, 0xff, [15] = 1};
-	const size_t size = net_ip_size(source->family);
-	struct rtmsg body = {.rtm_family = source->family,
-			     .rtm_dst_len = net_ip_bits(source->family),
-			     .rtm_src_len = net_ip_bits(source->family)};
-	_cleanup_msg_ struct nl_msg *msg = new_message(RTM_GETROUTE, NLM_F_ACK, &body, sizeof body);
-	struct next_hop hop = {0};
-	int r;
-
-	if (!msg || put_bytes(msg, RTA_DST, source->family == AF_INET ? far4 : far6, size) < 0 ||
-	    put_bytes(msg, RTA_SRC, source->bytes, size) < 0 ||
-	    put_bytes(msg, RTA_OIF, &link, sizeof link) < 0)
-		return -ENOMEM;
-	r = netlink_request(n, msg, take_next_hop, &hop);
-	if (r < 0)
-		return r;
-	if (hop.link != link)
-		return -ENOMSG;
-	*ret = hop.ip;
 	return 0;
 }
 

@@ -54,10 +54,6 @@ _must_check_ int netlink_dump_links(struct netlink *n, netlink_fn fn, void *arg)
 /* Neighbours: hosts that the kernel has talked to. */
 _must_check_ int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *ip);
 _must_check_ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void *arg);
-/* The next hop from `source` to a distant network through `link`. -ENOMSG if the route has no
- * gateway on that link; -errno if there is no route. */
-_must_check_ int netlink_gateway_get(struct netlink *n, int link, const struct net_ip *source,
-				     struct net_ip *ret);
 /* -ENODEV */
 _must_check_ int netlink_link_get(struct netlink *n, int index, struct net_link *ret);
 /* Sets promote_secondaries of IPv4 on one link. */
@@ -107,11 +103,12 @@ _must_check_ int netlink_filter_routes(int fd);
 struct net_next_hop {
 	int link;
 	struct net_ip address; /* the gateway, or the destination itself */
-	struct net_ip source;  /* the address of this node that the packets carry */
+	struct net_ip source;  /* that the kernel has chosen for the packets; else AF_UNSPEC */
 };
-/* A lookup in the routing table, which does not take the kernel's RTNL lock. -ENETUNREACH. */
+/* A lookup in the routing table, which does not take the kernel's RTNL lock. `from`: the
+ * packets have this address and prefer its link; NULL: the kernel chooses both. -ENETUNREACH. */
 _must_check_ int netlink_next_hop_get(struct netlink *n, const struct net_ip *destination,
-				      struct net_next_hop *ret);
+				      const struct net_address *from, struct net_next_hop *ret);
 /* Parses the reply. -EBADMSG; -ENOMSG: not a unicast route with a next hop of its own family. */
 _must_check_ int netlink_parse_next_hop(const struct nlmsghdr *message, struct net_next_hop *ret);
 
@@ -130,9 +127,6 @@ _must_check_ int netlink_parse_neighbour(const struct nlmsghdr *message,
 /* A neighbour that the kernel has asked for, in vain so far. -ENOMSG: it is no such. */
 _must_check_ int netlink_parse_unanswered(const struct nlmsghdr *message, int *ret_link,
 					  struct net_ip *ret_ip);
-/* The gateway and the outgoing link of a route. -ENOMSG if it has no gateway. */
-_must_check_ int netlink_parse_gateway(const struct nlmsghdr *message, int *ret_link,
-				       struct net_ip *ret_ip);
 /* IPv6 forwarding of one link changed. */
 _must_check_ int netlink_parse_forwarding(const struct nlmsghdr *message, int *ret_link,
 					  bool *ret_router);

@@ -251,9 +251,11 @@ int netlink_parse_next_hop(const struct nlmsghdr *message, struct net_next_hop *
 		return -EBADMSG;
 	if ((body.rtm_family != AF_INET && body.rtm_family != AF_INET6) ||
 	    body.rtm_type != RTN_UNICAST || tb[RTA_VIA] || !read_u32(tb[RTA_OIF], &link) ||
-	    (int)link <= 0 || !read_ip(tb[RTA_PREFSRC], body.rtm_family, &hop.source) ||
+	    (int)link <= 0 ||
 	    !read_ip(tb[tb[RTA_GATEWAY] ? RTA_GATEWAY : RTA_DST], body.rtm_family, &hop.address))
 		return -ENOMSG;
+	if (!read_ip(tb[RTA_PREFSRC], body.rtm_family, &hop.source))
+		hop.source = (struct net_ip){.family = AF_UNSPEC};
 	hop.link = (int)link;
 	*ret = hop;
 	return 0;
@@ -272,22 +274,6 @@ int netlink_parse_unanswered(const struct nlmsghdr *message, int *ret_link, stru
 		return -ENOMSG;
 	*ret_link = body.ndm_ifindex;
 	*ret_ip = ip;
-	return 0;
-}
-
-int netlink_parse_gateway(const struct nlmsghdr *message, int *ret_link, struct net_ip *ret_ip)
-{
-	struct nlattr *tb[RTA_GATEWAY + 1];
-	struct rtmsg body;
-	uint32_t link;
-
-	if (!split(message, &body, sizeof body, tb, RTA_GATEWAY))
-		return -EBADMSG;
-	if ((body.rtm_family != AF_INET && body.rtm_family != AF_INET6) ||
-	    !read_u32(tb[RTA_OIF], &link) || (int)link <= 0 ||
-	    !read_ip(tb[RTA_GATEWAY], body.rtm_family, ret_ip))
-		return -ENOMSG;
-	*ret_link = (int)link;
 	return 0;
 }
 

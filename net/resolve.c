@@ -40,10 +40,12 @@ int net_resolve_next_hop(struct net *net, const struct net_fip_config *destinati
 	struct net_ip ip = net_ip_from(destination->family, &destination->address);
 	const struct net_link *link;
 	struct net_next_hop hop;
-	int r = netlink_next_hop_get(&net->netlink, &ip, &hop);
+	int r = netlink_next_hop_get(&net->netlink, &ip, NULL, &hop);
 
 	if (r < 0)
 		return r;
+	if (hop.source.family == AF_UNSPEC)
+		return -EADDRNOTAVAIL;
 	link = table_link(&net->table, hop.link);
 	if (!link || !net_link_is_running(link))
 		return -ENETDOWN;

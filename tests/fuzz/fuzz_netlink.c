@@ -33,10 +33,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		assert(strlen(name) < TABLE_ALIAS_SIZE);
 	if (netlink_parse_forwarding(message, &index, &router) >= 0)
 		assert(index > 0);
-	if (netlink_parse_gateway(message, &index, &address.ip) >= 0)
-		assert(index > 0 && address.ip.family != AF_UNSPEC);
 	if (netlink_parse_next_hop(message, &hop) >= 0)
-		assert(hop.link > 0 && hop.address.family == hop.source.family);
+		assert(hop.link > 0 && hop.address.family != AF_UNSPEC);
 	if (netlink_parse_route(message, &route) >= 0) {
 		assert(route.to.length <= net_ip_bits(route.to.family));
 		assert(strlen(net_route_format(text, &route)) < sizeof text);
