@@ -5,6 +5,7 @@ import time
 import pytest
 
 from lib import VIP, VIP6, Cluster, Failure, Skipped, check, failover, sh
+from test_arbiter import Pair
 
 pytestmark = pytest.mark.netns
 
@@ -53,9 +54,32 @@ def drop_all_but_new_series(c):
              'limit rate 2/second burst 5 packets drop; }; }')
 
 
-def test_client_is_served_after_partition_heals(cluster):
-    """The owner and the client are split from the other nodes while the new owner announces."""
-    c = cluster
+class DualStack(Cluster):
+    """The group has an IPv6 address as well."""
+
+    def default_groups(self):
+        return super().default_groups().replace(
+            '} ); } )', f'}}, {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; }} ); }} )')
+
+    def client_entry(self, address):
+        return self.ip('c', f'neigh show {address}').stdout
+
+    def seed_client(self, address, node):
+        """An entry that the client's kernel does not verify, but updates from an announcement."""
+        self.ip('c', f'neigh replace {address} lladdr {self.macs[node]} dev eth0 nud stale')
+
+
+class DualStackPair(DualStack, Pair):
+    def __init__(self):
+        super().__init__()
+        self.groups = self.default_groups()
+
+
+@pytest.mark.parametrize('kind', [DualStack, pytest.param(DualStackPair, marks=pytest.mark.slow)])
+def test_client_is_served_after_partition_heals(use_cluster, kind):
+    """The owner and the client are split from the other nodes, and from the arbiter of a pair,
+    while the new owner announces."""
+    c = use_cluster(kind()).up()
     owner = c.wait_stable()
     w = c.start_watch()
     c.wait('replies', w.replies)
@@ -64,11 +88,14 @@ def test_client_is_served_after_partition_heals(cluster):
     heir = c.wait_owner([n for n in c.names if n != owner])
     before = end_early_announcements(c, heir)
     drop_all_but_new_series(c)
+    c.seed_client(VIP6, owner)
     c.ip('sw', f'link set p{owner}-0 master br0', 'link set pc-0 master br0')
     check(c.wait_stable() == heir, 'the group has moved again')
     check(client_is_served_by(c, heir, RECOVERY_S), 'no reply after the partition has healed')
+    c.wait('the IPv6 entry to change', lambda: c.macs[heir] in c.client_entry(VIP6), RECOVERY_S)
     events = c.events(heir, 'fips-reannounced')[before:]
-    check(any(owner in e['message'] for e in events), f'no event has the reason: {events}')
+    check(any(owner in e['message'] and '2 floating IPs' in e['message'] for e in events),
+          f'no event has the reason and both addresses: {events}')
 
 
 @pytest.mark.slow
@@ -94,12 +121,8 @@ def test_switch_forwards_long_after_carrier(use_cluster):
            lambda: 'the gateway answered' in c.cli(heir, 'explain', 'web').stdout)
 
 
-class Overlay(Cluster):
+class Overlay(DualStack):
     """The client is behind a VXLAN port with neigh_suppress, as in an EVPN fabric."""
-
-    def default_groups(self):
-        return super().default_groups().replace(
-            '} ); } )', f'}}, {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; }} ); }} )')
 
     def make_net(self):
         super().make_net()
@@ -115,13 +138,6 @@ class Overlay(Cluster):
         self.ip('leaf', 'link set under up', 'addr add 10.99.0.2/24 dev under',
                 'link add br0 up type bridge mcast_snooping 0', 'link set pc-0 master br0 up',
                 'link add vx master br0 up type vxlan id 5 remote 10.99.0.1 dstport 4789')
-
-    def client_entry(self, address):
-        return self.ip('c', f'neigh show {address}').stdout
-
-    def seed_client(self, address, node):
-        """An entry that the client's kernel does not verify, but updates when it is told to."""
-        self.ip('c', f'neigh replace {address} lladdr {self.macs[node]} dev eth0 nud stale')
 
 
 @pytest.mark.slow
