@@ -332,10 +332,23 @@ static void remember_first(pid_t pid, void *userdata)
 		*first = pid;
 }
 
-static void terminate(pid_t pid, void *)
+static bool is_within(const char *path, const char *cgroup)
 {
-	(void)kill(pid, SIGTERM);
-	(void)kill(pid, SIGCONT);
+	size_t n = strcmp(cgroup, "/") == 0 ? 0 : strlen(cgroup);
+
+	return strncmp(path, cgroup, n) == 0 && (path[n] == '/' || path[n] == '\0');
+}
+
+/* A process that is missed here is killed with the cgroup after the grace period. */
+static void terminate(pid_t pid, void *cgroup)
+{
+	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
+	char path[PATH_MAX];
+
+	if (pidfd < 0 || !cgroup_path_of(pid, path) || !is_within(path, *(const char **)cgroup))
+		return;
+	(void)pidfd_send_signal(pidfd, SIGTERM, NULL, 0);
+	(void)pidfd_send_signal(pidfd, SIGCONT, NULL, 0);
 }
 
 static bool wait_until_empty(int events, uint64_t limit_us)
@@ -355,10 +368,8 @@ static bool wait_until_empty(int events, uint64_t limit_us)
 static bool contains_self(const char *path)
 {
 	char own[PATH_MAX];
-	size_t n = strcmp(path, "/") == 0 ? 0 : strlen(path);
 
-	return !find_cgroup("self", own) ||
-	       (strncmp(own, path, n) == 0 && (own[n] == '/' || own[n] == '\0'));
+	return !find_cgroup("self", own) || is_within(own, path);
 }
 
 int cgroup_open_foreign(const char *path)
@@ -389,7 +400,7 @@ void proc_cgroup_terminate(const char *path, uint64_t grace_us)
 
 	if (events < 0)
 		return;
-	cgroup_each_process(cgroup, ".", terminate, NULL);
+	cgroup_each_process(cgroup, ".", terminate, &path);
 	if (wait_until_empty(events, grace_us))
 		return;
 	cgroup_kill(cgroup, ".");

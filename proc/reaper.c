@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 
@@ -267,6 +268,26 @@ struct census {
 	unsigned int owned, moved, shared;
 };
 
+/* The scan takes long enough for an ID to be reused, so the ancestry is checked again once a pidfd
+ * is held. Returns whether the process was moved. */
+static bool reclaim_task(int home, const char *name, const struct tasks *tasks, pid_t pid,
+			 int signal)
+{
+	_cleanup_close_ int pidfd = pidfd_open(pid, 0);
+	const struct task *parent;
+	struct task now;
+	bool moved;
+
+	parent = read_task(pid, &now) ? find_task(tasks, now.parent) : NULL;
+	if (!parent || (parent->relation != MEMBER && parent->relation != ESCAPED))
+		return false;
+	moved = cgroup_move(home, name, pid);
+	/* logind may move a process again before the cgroup is killed */
+	if (!moved || signal == SIGKILL)
+		(void)(pidfd < 0 ? kill(pid, signal) : pidfd_send_signal(pidfd, signal, NULL, 0));
+	return moved;
+}
+
 static struct census reclaim_once(int home, const char *name, int signal)
 {
 	_cleanup_(tasks_done) struct tasks tasks = {0};
@@ -277,18 +298,12 @@ static struct census reclaim_once(int home, const char *name, int signal)
 	cgroup_each_process(home, name, mark_member, &tasks);
 	find_descendants(&tasks);
 	for (const struct task *task = tasks.list; task < tasks.list + tasks.n; task++) {
-		bool moved;
-
 		census.owned += task->relation == MEMBER && !task->reaper;
 		census.shared += task->relation == SHARED;
 		if (task->relation != ESCAPED)
 			continue;
-		moved = cgroup_move(home, name, task->pid);
 		census.owned++;
-		census.moved += moved;
-		/* logind may move a process again before the cgroup is killed */
-		if (!moved || signal == SIGKILL)
-			(void)kill(task->pid, signal);
+		census.moved += reclaim_task(home, name, &tasks, task->pid, signal);
 	}
 	return census;
 }
@@ -314,7 +329,7 @@ static void find_untracked(pid_t pid, void *found)
 	struct task task;
 
 	for (int depth = 0; depth < ANCESTORS_MAX && pid > 1; depth++, pid = task.parent)
-		if (!read_task(pid, &task) || task.reaper)
+		if (!read_task(pid, &task) || task.reaper || task.dns)
 			return;
 	*(bool *)found = true;
 }

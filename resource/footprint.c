@@ -34,6 +34,8 @@
 /* The kernel may release a device shortly after the last process that used it has exited. */
 #define SETTLE_TRIES 10
 #define SETTLE_US    50000
+/* An init script often returns as soon as it has signalled its server. */
+#define SESSION_TRIES ((int)(PROC_REST_GRACE_US / SETTLE_US))
 
 #define report(format, ...) \
 	((void)dprintf(STDERR_FILENO, FOOTPRINT_REASON format "\n", __VA_ARGS__))
@@ -163,7 +165,7 @@ bool footprint_parse_mount(char *line, struct footprint_item *ret)
 static int read_sessions(struct items *ret)
 {
 	struct env_builder cgroups = env_begin(NULL);
-	char **ids = NULL;
+	char **ids = NULL, process[PROC_NAME_SIZE];
 	int n = sd_get_sessions(&ids), r = 0;
 
 	for (int i = 0; i < n; i++) {
@@ -173,17 +175,19 @@ static int read_sessions(struct items *ret)
 		if (sd_session_get_service(ids[i], &service) >= 0 &&
 		    sd_session_get_uid(ids[i], &user) >= 0 &&
 		    (strcmp(service, "su") == 0 || strcmp(service, "su-l") == 0 ||
-		     strncmp(service, "runuser", 7) == 0))
+		     strncmp(service, "runuser", 7) == 0 || strncmp(service, "sudo", 4) == 0))
 			env_add(&cgroups, "/user.slice/user-%u.slice/session-%s.scope",
 				(unsigned int)user, ids[i]);
 	}
 	(void)exec_env_free(ids);
 	ret->sessions = env_end(&cgroups);
 	for (char **at = ret->sessions; r >= 0 && at && *at; at++)
-		if (proc_cgroup_has_untracked(*at))
-			r = items_add(ret, &(struct footprint_item){.kind = FOOTPRINT_SESSION,
-								    .name = *at,
-								    .source = "-"});
+		if (proc_cgroup_is_populated(*at, process))
+			r = items_add(ret, &(struct footprint_item){
+						   .kind = FOOTPRINT_SESSION,
+						   .name = *at,
+						   .source = "-",
+						   .candidate = proc_cgroup_has_untracked(*at)});
 	return ret->sessions ? r : -ENOMEM;
 }
 
@@ -420,8 +424,9 @@ static bool is_in_script(const struct query *query, const struct footprint_item 
 static bool adopt(const struct query *query, const struct items *record,
 		  struct footprint_item *item)
 {
+	/* The tracked sessions of a script or an agent are recorded in case its reaper is killed. */
 	if (item->kind == FOOTPRINT_SESSION)
-		return *option(query, "sessions=");
+		return item->candidate == (*option(query, "sessions=") != '\0');
 	if (item->kind == FOOTPRINT_AUTOMOUNT ||
 	    (item->kind == FOOTPRINT_MOUNT && is_system_mount(record, item)))
 		return false;
@@ -537,7 +542,8 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 
 		/* With lvs_support, IPaddr2 stops an address by moving it to loopback. */
 		if (!(is_same(found, item) || elsewhere) ||
-		    (found->kind == FOOTPRINT_ADDRESS && found->id == LOOPBACK))
+		    (found->kind == FOOTPRINT_ADDRESS && found->id == LOOPBACK) ||
+		    (found->kind == FOOTPRINT_SESSION && !found->candidate))
 			continue;
 		if (!belongs_to_other(query, is_same(found, item) ? item : found)) {
 			describe(found, ret);
@@ -642,6 +648,23 @@ static bool declared_item_exists(const struct query *query, const struct items *
 
 /* ---- actions: 0, FOOTPRINT_PRESENT or -errno ---- */
 
+static const struct footprint_item *find_session(const struct items *items)
+{
+	for_each_item (item, items)
+		if (item->kind == FOOTPRINT_SESSION)
+			return item;
+	return NULL;
+}
+
+static void report_escape(const struct footprint_item *session)
+{
+	char process[PROC_NAME_SIZE];
+
+	if (session && proc_cgroup_is_populated(session->name, process))
+		report("%s has left the unit for %s; use User= instead of su", process,
+		       strrchr(session->name, '/') + 1);
+}
+
 static int observe(const struct query *query, bool before)
 {
 	_cleanup_(items_done) struct items record = {0}, kernel = {0}, footprint = {0};
@@ -651,6 +674,8 @@ static int observe(const struct query *query, bool before)
 		r = read_kernel(&kernel);
 	if (r >= 0)
 		r = evaluate(query, &record, &kernel, &footprint);
+	if (!before && *option(query, "sessions="))
+		report_escape(find_session(&footprint));
 	if (before) {
 		footprint.pending_since_us = clock_boot().us;
 		for_each_item (item, &kernel) {
@@ -682,7 +707,7 @@ static int verify(const struct query *query)
 	_cleanup_(items_done) struct items record = {0}, kernel = {0}, footprint = {0};
 	char process[PROC_NAME_SIZE] = "", evidence[PROC_TEXT_SIZE];
 	const char *cgroup = option(query, "cgroup=");
-	int r = load_record(query, query->resource, &record);
+	int r = load_record(query, query->resource, &record), tries;
 
 	if (*cgroup && proc_cgroup_is_populated(cgroup, process))
 		proc_cgroup_terminate(cgroup, *option(query, "urgent=") ? PROC_TERM_GRACE_US
@@ -698,7 +723,8 @@ static int verify(const struct query *query)
 		r = save_record(query, &footprint);
 	if (r >= 0)
 		r = check(query, &footprint, evidence);
-	for (int i = 0; r == FOOTPRINT_PRESENT && i < SETTLE_TRIES; i++) {
+	tries = find_session(&footprint) ? SESSION_TRIES : SETTLE_TRIES;
+	for (int i = 0; r == FOOTPRINT_PRESENT && i < tries; i++) {
 		(void)usleep(SETTLE_US);
 		r = check(query, &footprint, evidence);
 	}

@@ -19,7 +19,7 @@
  *   address=IP, nic=NAME     declared: an address, and the interface if one is configured
  *   cgroup=PATH              declared: the cgroup of a unit; `verify` terminates its processes
  *   urgent=true              these processes are killed without a grace period
- *   sessions=true            login sessions that open during the start are the resource's
+ *   sessions=true            the resource has no reaper: `after` reports its login sessions
  *   word=TEXT                a parameter or argument of the resource; may be repeated
  *   script=PATH              the program that starts the resource
  *   others=LINES             mount points and addresses that other resources declare
@@ -42,7 +42,7 @@ enum footprint_kind {
 	FOOTPRINT_MOUNT,
 	FOOTPRINT_AUTOMOUNT,
 	FOOTPRINT_ADDRESS,
-	FOOTPRINT_SESSION, /* of logind, opened by su or runuser, with untracked processes */
+	FOOTPRINT_SESSION, /* of logind, opened by su, runuser or sudo, with processes */
 	FOOTPRINT_KINDS
 };
 
@@ -56,7 +56,7 @@ struct footprint_item {
 	uint64_t sequence;  /* its diskseq, which differs when the number is reused; 0: unknown */
 	bool named;	    /* the configuration or the script of the resource contains `name` */
 	bool baseline;	    /* it existed before the start, and is not part of the footprint */
-	bool candidate;	    /* not recorded: a writable mount, or a static address */
+	bool candidate; /* not recorded: a writable mount, static address or untracked session */
 };
 
 /* Parse one line of /proc/self/mountinfo, and one of a record. The line is modified, and the

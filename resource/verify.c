@@ -137,6 +137,9 @@ static void judge(const struct resource_config *config, struct verification *v,
 	} else if (v->stage == STAGE_BEFORE && v->aborted) {
 		v->result = RESOURCE_RESULT_TIMEOUT;
 		(void)snprintf(v->text, sizeof v->text, "it was cancelled before it began");
+	} else if (v->stage == STAGE_AFTER && proc_is_good(end) && end->told) {
+		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
+		log_warning("resource %s: %s", config->name, end->text);
 	} else if (!proc_is_good(end) && !v->aborted) {
 		log_warning("cannot inspect the mounts and addresses of resource %s: %s",
 			    config->name, end->text);

@@ -4,6 +4,7 @@ import contextlib
 import glob
 import os
 import shutil
+import signal
 from pathlib import Path
 
 import pytest
@@ -327,6 +328,8 @@ def test_under_systemd(use_cluster):
                for name in ('dhcp', 'privileged')]
     groups.append(group('old', '{ type = "systemd"; name = "sysv"; unit = "sysv.service"; }',
                         '"n1"', 'autostart = false;'))
+    script = resources[0].replace('"su";', '"orphan"; watch_processes = false;')
+    groups.append(group('unreaped', script.replace('7001', '8002'), '"n1"', 'autostart = false;'))
     c.groups = f'( {", ".join(groups)} )'
     use_cluster(c.up())
 
@@ -347,13 +350,21 @@ def test_under_systemd(use_cluster):
     assert not c.processes_named('sleep 700') and not c.processes_named('sleep', '700')
     wait_event(c, 'n1', 'resource-offline', 'terminated sleep (PID', 'which the unit left running')
 
-    # A unit's processes in a login session cannot be tracked, but they fail its stop.
-    c.cli('n1', 'group', 'start', 'old')
-    c.wait_group('n1', 'old')
-    c.cli('n1', 'group', 'stop', 'old', check=False)
-    wait_event(c, 'n1', 'resource-stop-failed', 'sysv', 'is running in session-')
-    c.systemctl('kill', '--signal=KILL', *set(c.processes_named('sleep 8001').values()))
-    c.wait('them to end', lambda: not c.processes_named('sleep 8001'))
+    # Untracked processes in a login session fail the stop: those of a unit, and those of a script
+    # whose reaper was killed.
+    for name in ('old', 'unreaped'):
+        c.cli('n1', 'group', 'start', name)
+        c.wait_group('n1', name)
+    wait_event(c, 'n1', 'resource-online', 'sysv', 'has left the unit for session-')
+    reapers = [pid for pid, cgroup in c.processes_named('holdfastd').items() if 'orphan' in cgroup]
+    assert len(reapers) == 1
+    os.kill(reapers[0], signal.SIGKILL)
+    for name in ('old', 'unreaped'):
+        c.cli('n1', 'group', 'stop', name, check=False)
+    for name in ('sysv', 'orphan'):
+        wait_event(c, 'n1', 'resource-stop-failed', name, 'is running in session-')
+    c.systemctl('kill', '--signal=KILL', *set(c.processes_named('sleep 800').values()))
+    c.wait('them to end', lambda: not c.processes_named('sleep 800'))
 
     # A probe finds the processes of a unit that systemd calls inactive.
     c.systemctl('start', 'sloppy.service')
