@@ -224,6 +224,8 @@ static struct core_action *ask(struct core *c, uint16_t group, uint64_t us)
 	a->ask.group = group;
 	a->ask.wait_us = us;
 	a->ask.turn = q->turn;
+	/* The rounds may not have reached the one address that the peer still serves (rule A6). */
+	a->ask.unicast = !q->held && c->probing.round.claim && !peer_holds_nothing(c);
 	a->ask.peer = c->peers[core_other(c)].head.macs;
 	return a;
 }

@@ -309,6 +309,7 @@ struct core_action {
 			 * number `turn`, modulo their count. With `listen`, none is. Replies count
 			 * for all of them. With `all`, every address is probed. */
 			bool listen, all;
+			bool unicast; /* the other addresses are probed too, but only at `peer` */
 			uint16_t turn;
 			struct mac_list peer; /* as in struct net_question */
 		} ask;

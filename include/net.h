@@ -164,7 +164,8 @@ struct net_question {
 	 * about to take it; else by one question that disturbs nobody. */
 	bool claim;
 	uint64_t wait_us; /* for answers */
-	bool listen;	  /* nothing is sent; replies to earlier probes and announcements count */
+	bool listen;	  /* no broadcast; replies to earlier probes and announcements count */
+	bool unicast;	  /* with `listen`: one probe is sent to each entry of `peer` */
 	/* The host whose reply matters; may be empty. Each probe is also sent by unicast to entry
 	 * `turn` (modulo their count), which passes a limit on broadcasts. Another host's reply
 	 * does not end the question early, and gives FOREIGN. */

@@ -166,6 +166,15 @@ static void fail(struct net *net, struct fip *f, const char *why)
 	question_end(net, f, NET_ASKED_UNCONFIRMED, text);
 }
 
+/* It is not known which of the peer's interfaces is on this link, so each one gets a probe. */
+static void probe_peer(struct net *net, const struct fip *f)
+{
+	const struct net_link *link = table_link(&net->table, f->address.link);
+
+	for (uint8_t i = 0; link && i < f->ask.peer.n; i++)
+		(void)!probe_send_to(net, f, link, false, f->ask.peer.mac[i]);
+}
+
 void question_begin(struct net *net, struct fip *f, const struct net_question *question,
 		    ha_time now)
 {
@@ -184,6 +193,8 @@ void question_begin(struct net *net, struct fip *f, const struct net_question *q
 		question_end(net, f, NET_ASKED_UNCONFIRMED, text);
 	else if (monitor_filters(net) < 0) /* before the answers come */
 		fail(net, f, "answers cannot be received");
+	else if (question->listen && question->unicast)
+		probe_peer(net, f);
 	else
 		question_step(net, f, now);
 }

@@ -106,6 +106,7 @@ void resources_ask(struct resources *resources, const struct core_action *action
 						      .wait_us = action->ask.wait_us,
 						      .listen = action->ask.listen ||
 								!(chosen || action->ask.all),
+						      .unicast = action->ask.unicast,
 						      .peer = action->ask.peer,
 						      .turn = action->ask.turn / n};
 		int r;

@@ -148,6 +148,20 @@ add rule bridge faults ingress meta pkttype != { host, other } limit rate over 1
 
 
 @pytest.mark.slow
+def test_address_that_no_round_has_probed(use_cluster):
+    """The owner is cut off from the standby, except for one address, as if that were on another
+    VLAN. Nine rounds do not get as far as that address, so the claim must probe it (A6)."""
+    groups = [[f'10.90.0.{100 + i}'] for i in range(16)]
+    groups[-1].append(VIP6)
+    c = use_cluster(Groups('n1', *groups).up())
+    c.wait_ready()
+    c.switch(f'''add rule bridge faults egress {HEARTBEATS}
+add rule bridge faults egress iifname "pn1-0" oifname "pn2-0" ether type arp drop''')
+    c.wait('the owner to be seen', lambda: c.held('n2') or c.local_events('n2', 'address-answered'))
+    c.check_nothing_moves(2)
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize('address', [VIP, VIP6], ids=['ipv4', 'ipv6'])
 def test_replies_are_told_apart_by_mac(use_cluster, address):
     """Host s first answers with the MAC of the dead owner, as a switch with ARP suppression does,
