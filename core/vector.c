@@ -125,6 +125,13 @@ static void take_echo(struct core *c, uint8_t node, const struct vector_head *h)
 	p->echo_sequence = h->sequence;
 	p->echo_stamp = h->stamp;
 	p->echo_received = c->now;
+	/* Rule A13: the peer runs. Otherwise its next silence would count as confirmed too. */
+	if (c->cfg.arbiter && node_mask_has(c->by_person, node)) {
+		c->by_person &= ~node_bit(node);
+		p->fenced_incarnation = 0;
+		p->fenced_at = HA_TIME_ZERO;
+		todo(c, TODO_PLACE);
+	}
 }
 
 static void new_incarnation(struct core *c, uint8_t node, uint64_t incarnation)

@@ -291,6 +291,28 @@ story with an arbiter that answers, a confirmation still lets the lease outlast 
 	the daemon of n0 restarts after 2s; n0 goes on for 1s; n0 has no event GROUP_STOPPING
 	set n0.arbiter=no; n0 goes on for (TIMEOUT + LEASE + 100ms); n0 waits
 
+# The node was only unplugged, or a paused virtual machine, and returns in the same incarnation.
+story a confirmation does not come back into force at the next silence (A13)
+	n0 is the owner; they lose each other; the questions of n1 for the address get ANSWERED
+	set n0.arbiter=no; wait 2s; n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; wait 1s
+	n1 serves; set n0.arbiter=yes; they hear each other; wait 3s
+	n1 gets REQUEST kind=REQUEST_GROUP_MOVE target=n0; wait 2s; only n0 serves
+	they lose each other; wait 3s; only n0 serves
+
+story after a simultaneous stop, a node that starts alone needs the arbiter (A12)
+	for n in n0 n1
+		n0 is the owner; n0 gets LEAVE; n1 gets LEAVE; wait 2s; they lose each other
+		set $n.arbiter=no; $n boots; $n goes on for 3s; $n waits
+		set $n.arbiter=yes; $n goes on for 3s; $n serves
+
+story a peer that returns after a confirmation takes over only after the long lease has ended (A13)
+	n0 serves and may stall for 5s; they lose each other; n0 goes on for 2s
+	n0 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n1; n0 goes on for 3s; n1 catches up with n0
+	the questions of n1 for the address get ANSWERED; n1 boots; wait 3s; only n0 serves
+	set n0.arbiter=no; the questions of n1 for the address get NOBODY
+	for step in 1..60: wait 50ms; n0 waits or n1 waits
+	n1 serves
+
 story a confirmation is refused while heartbeats arrive in one direction (A13)
 	two nodes; start n0 n1; n0 is heard by n1; wait 2s; clear n1.last
 	n1 gets REQUEST kind=REQUEST_FENCE_CONFIRM target=n0; n1 has no event FENCE_BY_PERSON
