@@ -74,8 +74,8 @@ void config_check_quorum_device(const struct config *config, struct config_repor
 
 /* ---- whether the arbiters answer; waits for them ---- */
 
-/* Together with a running holdfastd, the node sends fewer than 42 pings a second (rule A20). */
-#define CHECK_PING_GAP_MS 60
+/* Together with a running holdfastd, the node sends fewer than 50 pings a second (rule A20). */
+#define CHECK_PING_GAP_MS 70
 
 static bool is_own(const struct sockaddr_storage *to)
 {
