@@ -424,7 +424,7 @@ static bool is_in_script(const struct query *query, const struct footprint_item 
 static bool adopt(const struct query *query, const struct items *record,
 		  struct footprint_item *item)
 {
-	/* The tracked sessions of a script or an agent are recorded in case its reaper is killed. */
+	/* The sessions of a script or an agent are recorded in case its reaper is killed. */
 	if (item->kind == FOOTPRINT_SESSION)
 		return item->candidate == (*option(query, "sessions=") != '\0');
 	if (item->kind == FOOTPRINT_AUTOMOUNT ||

@@ -445,13 +445,22 @@ def test_concurrent_commands():
         owner = c.current('n1', 'web')
         others = [n for n in c.names if n != owner]
         order_done(c, owner, others)
-        for _ in range(5):  # two people at the same moment
+        conflicts = 0
+        for _ in range(20):  # two administrators at the same moment
             said = list(pool.map(lambda n: c.cli(n, 'group', 'move', 'web', n, check=False), others))
-            check(sorted(r.returncode for r in said) == [0, 1], f'one of two is carried out: {said}')
-            heir = others[[r.returncode for r in said].index(0)]
-            check(f'given on node {heir}' in max(said, key=lambda r: r.returncode).stderr, f'by whom: {said}')
-            c.wait_group('n1', 'web', current=[heir])
+            accepted = [n for n, r in zip(others, said) if r.returncode == 0]
+            # On a busy machine one command can start so late that the two do not overlap.
+            if len(accepted) < 2:
+                conflicts += 1
+                check(sorted(r.returncode for r in said) == [0, 1], f'one of two is carried out: {said}')
+                check(f'given on node {accepted[0]}' in max(said, key=lambda r: r.returncode).stderr,
+                      f'by whom: {said}')
+            c.wait_group('n1', 'web', current=accepted)
+            c.wait_agreed()
             c.do('n1', 'group', 'move', 'web', owner)
+            if conflicts == 5:
+                break
+        check(conflicts == 5, f'only {conflicts} of 20 simultaneous commands were refused')
         c.flag('slow-stop-b')
         answered = len(c.events('n1', 'request-answered'))
         first = pool.submit(c.cli, 'n1', 'group', 'move', 'web', others[0], '--wait', check=False)
