@@ -131,14 +131,15 @@ class Between(Resource):
         connection.settimeout(3)
         wire = Wire(connection)
         with self.kernel.lock:
-            if self.link != 'Connecting' or not self.disk:
+            if self.link != 'Connecting' or not self.disk or self.severed:
                 wire.close()
                 return
             wire.put(number=self.number, secret=self.secret, discard=self.discard, role=self.role, state=self.state,
                      room=self.disk.usable(), sums=self.checksums(), **self.disk.numbers())
         hello = next(wire.messages(), None)
         with self.kernel.lock:
-            if not hello or hello['secret'] != self.secret or (self.number > hello['number']) != opened or self.link != 'Connecting':
+            if (not hello or hello['secret'] != self.secret or (self.number > hello['number']) != opened
+                    or self.link != 'Connecting' or self.severed):
                 wire.close()
                 return
             connection.settimeout(None)
