@@ -72,12 +72,28 @@ static bool cannot_lease(const struct core *c, unsigned int node)
 	return false;
 }
 
+bool place_recorded_off(const struct core *c, unsigned int node)
+{
+	uint64_t incarnation = c->peers[node].head.incarnation;
+	unsigned int n;
+
+	/* A pair revokes the record (A13), and a node survives being cut off from storage (X13). */
+	if (c->cfg.arbiter || c->cfg.nodes[node].storage_levels || !incarnation)
+		return false;
+	node_mask_for_each (n, own(c)->installed.members & ~node_bit(node)) {
+		if (c->peers[n].fences[node].off == incarnation)
+			return true;
+	}
+	return false;
+}
+
 /* A candidate, leaving aside monitors, exclusion rules, and whether its agent stalls (K11). */
 static bool able_awake(const struct core *c, uint16_t group, unsigned int node)
 {
 	return node_mask_has(own(c)->installed.members, node) && c->cfg.nodes[node].hosts &&
 	       c->peers[node].head.mode == NODE_MODE_ONLINE && !place_leaves(c, node) &&
-	       !place_failed(c, group, node) && !cannot_lease(c, node);
+	       !place_failed(c, group, node) && !cannot_lease(c, node) &&
+	       !place_recorded_off(c, node);
 }
 
 static bool able(const struct core *c, uint16_t group, unsigned int node)

@@ -302,6 +302,9 @@ bool place_possible(const struct core *c, uint16_t group, node_mask nodes);
 bool place_barred(const struct core *c, uint16_t group, unsigned int node);
 /* In a view of half of the votes each member needs the hold for a lease (rule B10). */
 bool place_misses_hold(const struct core *c, unsigned int node);
+/* A member has this incarnation of `node` on record as off. Its groups would be taken over without
+ * fencing at its next silence, so it must not get any (X22). */
+bool place_recorded_off(const struct core *c, unsigned int node);
 /* A monitor keeps the group from `node`: a critical one, or a gate (rule M8). */
 bool place_unfit(const struct core *c, uint16_t group, unsigned int node);
 node_mask place_in_use(const struct core *c, uint16_t group); /* where others use it (G30) */

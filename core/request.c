@@ -637,7 +637,8 @@ static uint8_t check_target(const struct core *c, uint16_t group, uint8_t target
 		return ANSWER_TARGET_DOWN;
 	if (exclude_forbids(c, group, target))
 		return ANSWER_EXCLUDED;
-	if (place_barred(c, group, target) || connectivity_lacks_lease(c, target))
+	if (place_barred(c, group, target) || connectivity_lacks_lease(c, target) ||
+	    place_recorded_off(c, target))
 		return ANSWER_OBSTACLE;
 	if (!copies_complete(c, group, target))
 		return ANSWER_OLD_COPY;

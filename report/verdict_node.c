@@ -175,7 +175,8 @@ static void check_devices(const struct verdict_facts *f, uint8_t node, struct ve
 		verdict_worse(
 			v, VERDICT_UNPROTECTED,
 			"node %s was confirmed off but is still a member. If it keeps running, "
-			"reboot it: until then it counts as off whenever it is unreachable",
+			"reboot it: until then it gets no groups, and counts as off whenever it is "
+			"unreachable",
 			n->name);
 	if (n->fence_on_failure && !n->member)
 		verdict_worse(v, VERDICT_DEGRADED, "node %s was fenced and is not on again: %.200s",

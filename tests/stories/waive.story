@@ -200,3 +200,18 @@ story one node that is not confirmed is enough to keep the tie (X9)
 	4 nodes that fence; the devices of n2 fail; power off n2 n3; during 5s g0 on n0
 	n0.view.members = {n0,n1,n2,n3}; n0 has waived n3; not n0 has waived n2
 	device 1 of n2 works; during 6s g0 on n0; n0.view.members = {n0,n1}
+
+story a node that returns after a mistaken confirmation gets no group until it restarts (X22)
+	fencing cluster of 3 with fence_tie=no; give n2 n_fence_levels=0; bring it up
+	isolate n2; wait 2s; n0 enters FENCE_CONFIRM for n2; answer ACCEPTED; wait 1s
+	reconnect n2; within 3s n0.view.members = {n0,n1,n2}
+	n0 enters GROUP_MOVE of g0 to n2; answer OBSTACLE
+	boot n2; wait 3s; within 3s n0.view.members = {n0,n1,n2}
+	n0 enters GROUP_MOVE of g0 to n2; within 2s g0 on n2
+	freeze n2; wait 8s; not g0 on n0; not g0 on n1
+
+story such a node is no candidate in a failover either (X22)
+	fencing cluster of 3 with fence_tie=no; give n1 n_fence_levels=0; bring it up
+	isolate n1; wait 2s; n0 enters FENCE_CONFIRM for n1; answer ACCEPTED; wait 1s
+	reconnect n1; within 3s n0.view.members = {n0,n1,n2}; wait 1s
+	power off n0; within 5s g0 on n2; not g0 on n1
