@@ -232,7 +232,7 @@ endef
 check: ##! every kind of test, in about 5 minutes; one part: make check-unit, ...
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite,slow)
-check-all: ##! all tests that need no virtual machine, in about 19 minutes
+check-all: ##! all tests that need no virtual machine, in about 20 minutes
 	$(needs) lint || [ $$? = 77 ] # the tests of the lint tools are skipped without them
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite)
