@@ -412,7 +412,7 @@ def test_volume_restore(use_cluster):
     c.wait('the volume', lambda: os.path.islink(f'{c.drbd.nodes[owner].folder}/holdfast/volume/db'))
     check(c.within(owner, f'mount {device} {folder}; cat {folder}/word; umount {folder}') == b'old\n', 'it has not got its data back')
     c.wait_copies('n3', 'db', n1='complete', n2='complete')
-    check(c.events(owner, 'volume-back'), 'no event tells of it')
+    c.wait('the event about the rollback', lambda: c.events(owner, 'volume-back'))
     names = sorted(s['name'] for s in json.loads(c.cli('n3', 'volume', 'snapshots', '--json').stdout)['snapshots'])
     check(len(names) == 3 and names[1].startswith('lost-'), f'what was there before is not kept: {names}')
     report(f'read on {on}')

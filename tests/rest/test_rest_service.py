@@ -242,7 +242,8 @@ def test_stopped_node(r):
     for path in ('cluster', 'servers', 'groups', 'resources'):
         r.wait(f'{path} to be the same', lambda path=path: here.get(path).data == there.get(path).data)
     expect(here.get('/healthz', user=None), 500)
-    check(here.get('explain').data['title'] == there.get('explain').data['title'], 'one story')
+    r.wait('both nodes to show the same timeline',  # events are replicated asynchronously
+           lambda: here.get('explain').data['title'] == there.get('explain').data['title'])
     expect(rig.once_free(r, lambda: here.post('groups/failover1/move', target='server2')), 200)
     r.wait('the group to move', lambda: r.state('groups/failover1', 'server3')['current'] == 'server2')
     expect(rig.once_free(r, lambda: here.post('servers/server3/start')), 200)
