@@ -297,7 +297,7 @@ def test_pair_busy_gateway(use_cluster, detection, drops):
     c.power_off('n1')
     c.wait('the other node to serve', lambda: w.answering(w.now() - 100000, w.now()) == ['n2'])
     since = w.now()
-    time.sleep(4)  # several leases, each of which could end by chance
+    time.sleep(4)  # several leases, any of which random loss could end
     outage = w.outage_ms(since, w.now())
     check(outage < 200, f'{outage:.0f} ms without service while nothing happened')
     report(f'no break over {outage:.0f} ms')
