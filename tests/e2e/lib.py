@@ -24,6 +24,7 @@ import threading
 import time
 
 import execs
+import loop_device
 from trouble import Trouble
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -785,7 +786,7 @@ groups = {self.groups or self.default_groups()};
     def leftovers(self):
         """What is still there of this cluster."""
         out = glob.glob(f'/run/netns/{self.prefix}*')
-        out += [line for line in sh('losetup', '-a', check=False).stdout.splitlines() if self.dir in line]
+        out += loop_device.attached_below(self.dir)
         with open('/proc/mounts', encoding='utf-8') as f:
             out += [line for line in f if self.dir in line]
         return out + [f'process {pid}' for pid, words in read_all_processes('cmdline')

@@ -12,6 +12,7 @@ import time
 
 import pytest
 
+import loop_device
 from lib import BIN, PORT, TOP, VIP, Failure, Skipped, build_helper, check, needs, report, sh
 from test_network_managers import Shared
 
@@ -241,7 +242,7 @@ class OldPacemaker(Old):
         self.env.update(PCMK_logfacility='none', PCMK_logfile='none', SYSTEMCTL_FORCE_BUS='1')  # units.c has no private socket
         sh('truncate', '-s', '16M', f'{self.dir}/disk')
         sh('mkfs.ext4', '-q', '-F', f'{self.dir}/disk')
-        self.loop = sh('losetup', '-f', '--show', f'{self.dir}/disk').stdout.strip()
+        self.loop = loop_device.attach(f'{self.dir}/disk')
         units = build_helper('units', '-lsystemd', '-lbpf')
         for node in self.names:
             self.prepare(node)

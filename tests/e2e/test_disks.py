@@ -6,6 +6,7 @@ import subprocess
 
 import pytest
 
+import loop_device
 from lib import BIN, TOP, check, other, sh
 from test_groups import Services, group
 
@@ -24,7 +25,7 @@ class Disk(Services):
     def make_groups(self, _):
         sh('truncate', '-s', '16M', f'{self.dir}/disk')
         sh('mkfs.ext4', '-q', '-F', f'{self.dir}/disk')
-        self.loop = sh('losetup', '-f', '--show', f'{self.dir}/disk').stdout.strip()
+        self.loop = loop_device.attach(f'{self.dir}/disk')
         disk = f'{{ type = "disk"; name = "data"; device = "{self.loop}"; mount_point = "{self.dir}/data"; {self.MORE} }}'
         return [group('db', [disk, self.service('sdb', 'depends = [ "data" ];')])]
 
@@ -137,7 +138,7 @@ class Nested(Disk):
         super().make_groups(_)
         sh('truncate', '-s', '16M', f'{self.dir}/inner')
         sh('mkfs.ext4', '-q', '-F', f'{self.dir}/inner')
-        self.inner = sh('losetup', '-f', '--show', f'{self.dir}/inner').stdout.strip()
+        self.inner = loop_device.attach(f'{self.dir}/inner')
         return [group('db', [f'{{ type = "disk"; name = "log"; device = "{self.inner}"; mount_point = "{self.dir}/data/log"; }}',
                              f'{{ type = "disk"; name = "data"; device = "{self.loop}"; mount_point = "{self.dir}/data/"; }}'])]
 

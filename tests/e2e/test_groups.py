@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+import loop_device
 from lib import BIN, VIP, Cluster, check, other, report, sh
 
 pytestmark = pytest.mark.netns
@@ -310,7 +311,7 @@ def httpd_config(c):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_real_agents(use_cluster):
+def test_real_agents(use_cluster, request, tmp_path):
     """Dummy, Filesystem on a loop device, a real web server with its pages there, and IPaddr2, all from resource-agents."""
     def make(c):
         def ocf(name, agent, depends, **parameters):
@@ -319,8 +320,8 @@ def test_real_agents(use_cluster):
             return f'{{ type = "ocf"; name = "{name}"; agent = "{agent}";{d} parameters = {{ {p} }}; }}'
         return [group('web', [
             ocf('dummy', 'heartbeat:Dummy', None, state=f'{c.dir}/dummy.state'),
-            ocf('disk', 'ocf:heartbeat:Filesystem', 'dummy', device=f'{c.dir}/disk', directory=f'{c.dir}/mnt', fstype='ext4',
-                options='loop', run_fsck='no'),
+            ocf('disk', 'ocf:heartbeat:Filesystem', 'dummy', device=device, directory=f'{c.dir}/mnt', fstype='ext4',
+                run_fsck='no'),
             ocf('httpd', 'heartbeat:apache', 'disk', configfile=f'{c.dir}/httpd.conf', httpd=HTTPD_PROGRAM,
                 statusurl='http://127.0.0.1:8080/server-status', testregex='Apache'),
             ocf('ip', 'heartbeat:IPaddr2', 'httpd', ip=VIP, cidr_netmask='24', nic='eth0', arp_bg='false')])]
@@ -328,16 +329,18 @@ def test_real_agents(use_cluster):
     def monitors(c):
         return ['{ name = "pages"; type = "http"; url = "http://127.0.0.1:8080/page"; interval = "200ms"; timeout = "5s"; '
                 'retries = 1; target = "httpd"; restarts = 1; failovers = 1; }']
+    sh('truncate', '-s', '16M', f'{tmp_path}/disk')
+    device = loop_device.attach(f'{tmp_path}/disk')
+    request.addfinalizer(lambda: sh('losetup', '-d', device))
     c = use_cluster(Services(make, monitors=monitors))
     os.makedirs(f'{c.dir}/mnt')
     httpd_config(c)
-    sh('truncate', '-s', '16M', f'{c.dir}/disk')
     os.makedirs(f'{c.dir}/pages')  # on the disk before anybody asks for it
     with open(f'{c.dir}/pages/page', 'w', encoding='ascii') as f:
         f.write('the page\n')
     os.chmod(f'{c.dir}/pages', 0o755)
     os.chmod(f'{c.dir}/pages/page', 0o644)
-    sh('mkfs.ext4', '-q', '-d', f'{c.dir}/pages', f'{c.dir}/disk')
+    sh('mkfs.ext4', '-q', '-d', f'{c.dir}/pages', device)
     c.up().ready('web')
     at = c.group('n1', 'web')['current']
     check(c.holders() == [at] and os.path.exists(f'{c.dir}/dummy.state'), 'the agents did their work')
@@ -358,8 +361,6 @@ def test_real_agents(use_cluster):
     c.wait_monitor('n1', 'pages', 'Normal')
     c.cli('n1', 'group', 'stop', 'web', '--wait')
     check(not c.holders() and not mounted(c) and not os.path.exists(f'{c.dir}/dummy.state'), 'stopped')
-    loops = sh('losetup', '-a').stdout
-    check(c.dir not in loops, f'a loop device is left: {loops}')
 
 
 @pytest.mark.root

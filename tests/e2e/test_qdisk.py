@@ -13,6 +13,7 @@ import time
 
 import pytest
 
+import loop_device
 from lib import BIN, SETTLE, Cluster, check, never_two, other, report, sh
 from power import Powered
 from test_fencing import come_back, ready, taken_over, watched
@@ -32,7 +33,7 @@ class WithDisk:
         sh('truncate', '-s', '16M', file)
         self.loops = {}
         for n in self.names:  # each opens it for itself alone
-            self.loops[n] = sh('losetup', '-f', '--show', file).stdout.strip()
+            self.loops[n] = loop_device.attach(file)
         os.unlink(file)  # it goes with the last of them
         told = sh(os.path.join(BIN, 'holdfast'), 'disk', 'init', '--cluster', 'e2e', self.loops['n1']).stdout
         self.id = re.search(r'id = "([0-9a-f]{16})"', told).group(1)

@@ -8,6 +8,7 @@ import struct
 
 import pytest
 
+import loop_device
 import test_kernel
 from lib import BIN, VIP, Cluster, check, never_two, sh
 from test_groups import Services, group, script
@@ -112,7 +113,8 @@ def test_worker_without_disk(use_cluster):
     c.spares_managers = True  # without the disk no next one can start, and this test asks one what the checks find
     folder, image = f'{c.dir}/bin', f'{c.dir}/image'
     # Mounted for n1 alone: nodes of other scenarios would inherit the mount, and keep it.
-    mounts = f'mkfs.ext4 -q -d {folder} {image} 64M && mount -o loop {image} {folder} &&'
+    mounts = (f'mkfs.ext4 -q -d {folder} {image} 64M && loop=$({loop_device.__file__} {image}) && '
+              f'mount $loop {folder} && losetup -d $loop &&')
     c.own_mounts = lambda node: mounts if node == 'n1' else ''
     told = begin(c, 'holdfast-work')
     c.wait_monitor('n1', 'probe', 'Normal', 'n1')

@@ -10,6 +10,7 @@ from _pytest.runner import runtestprotocol
 
 import execs
 import lib
+import loop_device
 from harness import environment, session_path, stalls
 
 DIRECTORIES = ('tests/e2e/', 'tests/rest/')
@@ -79,8 +80,10 @@ def pytest_collection_finish(session):
         start_monitors([item.nodeid for item in session.items])
 
 
-def pytest_sessionfinish():
+def pytest_sessionfinish(session):
     monitors.close()
+    if not hasattr(session.config, 'workerinput'):
+        loop_device.remove_unused()
 
 
 @pytest.hookimpl(hookwrapper=True)

@@ -15,6 +15,7 @@
 
 #include "scsi_target.h"
 #include "include/lvm.h"
+#include "tests/unit/loop_device.h"
 #include "tests/unit/test.h"
 
 struct fixture {
@@ -56,7 +57,7 @@ static int setup(void **state)
 	assert_int_equal(
 		shell(f,
 		      "truncate -s 16M img; mkfs.ext4 -q -F -O mmp -E mmp_update_interval=1 img; "
-		      "losetup -f --show img",
+		      "$ATTACH img",
 		      f->device, sizeof f->device),
 		0);
 	f->wanted = (struct mount){.device = f->device,
@@ -259,8 +260,7 @@ TEST(taken_over, setup, teardown)
 	char host[80] = "", off[200], dead[64] = "";
 
 	assert_int_equal(start(f), MOUNT_DONE);
-	assert_int_equal(shell(f, "sync; cp img dead; losetup -f --show dead", dead, sizeof dead),
-			 0);
+	assert_int_equal(shell(f, "sync; cp img dead; $ATTACH dead", dead, sizeof dead), 0);
 	assert_int_equal(shell(f, "uname -n", host, sizeof host), 0);
 	assert_int_equal(stop(f), MOUNT_DONE);
 	assert_int_equal(ext_release(f->device, ""), 0); /* it was unmounted */
@@ -326,12 +326,12 @@ TEST(reserved, setup, teardown)
 	target.key[0] = 0;
 	target.key[1] = other;
 	target.holder = 1;
-	do_(f, "truncate -s 1M $M/inner && losetup -f $M/inner");
+	do_(f, "truncate -s 1M $M/inner && $ATTACH $M/inner >inner.device");
 	assert_int_equal(stop(f), MOUNT_FAILED);
 	assert_int_equal(start(f), MOUNT_FAILED);
 	assert_non_null(strstr(f->why, "is still in use here"));
 	assert_int_equal(target.key[1], other);
-	do_(f, "losetup -d $(losetup -nO NAME -j $M/inner)");
+	do_(f, "losetup -d $(cat inner.device)");
 	assert_int_equal(start(f), MOUNT_DONE);
 	assert_int_equal(target.holder, 0);
 	assert_int_equal(look(f), MOUNT_DONE);

@@ -4,6 +4,7 @@
  * is. */
 #include "disk/quorum.h"
 
+#include "tests/unit/loop_device.h"
 #include "tests/unit/test.h"
 #include "util/hash.h"
 
@@ -56,7 +57,7 @@ static int setup(void **state)
 	strcpy(f->folder, "/var/tmp/hf-prepare-XXXXXX");
 	assert_non_null(mkdtemp(f->folder));
 	for (unsigned int i = 0; i < 2; i++)
-		assert_int_equal(shell(f, "truncate -s 20M img && losetup -f --show img",
+		assert_int_equal(shell(f, "truncate -s 20M img && $ATTACH img | tee -a devices",
 				       f->device[i], sizeof f->device[i]),
 				 0);
 	f->medium.device = f->device[0];
@@ -71,8 +72,7 @@ static int teardown(void **state)
 
 	if (!f)
 		return 0;
-	shell(f, "umount -R mnt 2>&-; losetup -j img -O NAME -n | xargs losetup -d; rm -rf $PWD",
-	      NULL, 0);
+	shell(f, "umount -R mnt 2>&-; xargs losetup -d <devices; rm -rf $PWD", NULL, 0);
 	free(f);
 	return 0;
 }
@@ -120,7 +120,7 @@ TEST(made, setup, teardown)
 	assert_true(f->label.id != id);
 
 	/* Damages the label. Without fsync the other device sees that only at the last close of
-	 * this one, and any `losetup` on the machine has it open for a moment. */
+	 * this one. */
 	do_(f, "printf x | dd of=$L bs=1 seek=40 conv=notrunc,fsync status=none");
 	assert_int_equal(init(f, false), -EEXIST);
 	assert_non_null(strstr(f->medium.why, "damaged or of another version"));

@@ -3,6 +3,7 @@
 /* The footprint of a resource against the real kernel, in namespaces of its own. */
 #include "include/net.h"
 #include "resource/footprint.h"
+#include "tests/unit/loop_device.h"
 #include "tests/unit/support.h"
 
 #include <sched.h>
@@ -66,7 +67,8 @@ static int tear_down(void **state)
 
 static void mount_disk(const char *directory)
 {
-	shell("truncate -s 2M %s.img && mkfs.ext4 -qF -O ^has_journal %s.img && mount %s.img %s",
+	shell("truncate -s 2M %s.img && mkfs.ext4 -qF -O ^has_journal %s.img && "
+	      "loop=$($ATTACH %s.img) && mount $loop %s && losetup -d $loop",
 	      directory, directory, directory, directory);
 }
 

@@ -16,6 +16,7 @@ import subprocess
 import threading
 import time
 
+import loop_device
 import netlink
 from between import Between
 from drbd import JUST_CREATED, Refused, Resource, Volume, fresh_uuid
@@ -588,8 +589,7 @@ class Standin:
             raise Refused(1, f'device-mapper: reload ioctl on {name} failed: Wrong medium type\nCommand failed.')
         loop, size = None, int(table.split()[1]) * 512
         if self.loops and lower.disk and '+' not in name:  # else only DRBD uses it
-            loop = subprocess.run(['losetup', '-f', '--show', '--sizelimit', str(size), lower.disk.path],
-                                  check=True, capture_output=True, text=True).stdout.strip()
+            loop = loop_device.attach(lower.disk.path, '--sizelimit', str(size))
         os.symlink(loop or lower.disk.path, f'{node.folder}/mapper/{name}')
         lower.opened += 1
         node.tops[name] = {'loop': loop, 'table': table, 'size': size, 'lower': lower, 'suspended': False}

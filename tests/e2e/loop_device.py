@@ -1,0 +1,62 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Usage: loop_device.py FILE
+
+Attaches FILE to a new loop device and prints its name. Release it with `losetup -d`.
+
+Loop devices belong to the whole machine. `losetup -f`, `-a` and `-j` and `mount -o loop` open the
+devices of other tests, and a test that stops a volume kills every process that has its device
+open. The lowest free number is also reused at once, while its previous user still refers to it.
+Tests therefore create a device with an unused number, and look for devices only through sysfs.
+"""
+import contextlib
+import fcntl
+import glob
+import os
+import random
+import subprocess
+import sys
+
+LOOP_CTL_ADD, LOOP_CTL_REMOVE = 0x4C80, 0x4C81
+NUMBERS = range(20000, 60000)
+
+
+def control(request, number):
+    with open('/dev/loop-control', 'rb') as file:
+        fcntl.ioctl(file, request, number)
+
+
+def attach(path, *options):
+    """Returns the name of a new loop device for the file `path`. `options` go to losetup."""
+    while True:
+        number = random.SystemRandom().choice(NUMBERS)
+        with contextlib.suppress(FileExistsError):
+            control(LOOP_CTL_ADD, number)
+            break
+    subprocess.run(['losetup', *options, f'/dev/loop{number}', path], check=True)
+    return f'/dev/loop{number}'
+
+
+def attached_below(directory):
+    """Returns "DEVICE: FILE" for each loop device whose file is below `directory`."""
+    found = []
+    for path in glob.glob('/sys/block/loop*/loop/backing_file'):
+        with contextlib.suppress(OSError), open(path, encoding='utf-8') as file:
+            if (backing := file.read().strip()).startswith(f'{directory}/'):
+                found.append(f'/dev/{path.split("/")[3]}: {backing}')
+    return found
+
+
+def remove_unused():
+    """Deletes the devices that attach() has created and that have been released since."""
+    for path in glob.glob('/sys/block/loop*'):
+        number = int(os.path.basename(path).removeprefix('loop'))
+        if number in NUMBERS:
+            with contextlib.suppress(OSError):  # the kernel refuses a device that is in use
+                control(LOOP_CTL_REMOVE, number)
+
+
+if __name__ == '__main__':
+    if len(sys.argv) != 2 or sys.argv[1].startswith('-'):
+        sys.exit(__doc__)
+    print(attach(sys.argv[1]))
