@@ -29,6 +29,7 @@ static const char player[] =
 	"echo) echo \"login failed for $password, $(env | grep -c w0rd) in env\" >&2; exit 1;;\n"
 	"split) head -c 8185 /dev/zero | tr '\\0' x; printf %s \"$password\"; exit 1;;\n"
 	"huge) yes 0123456789 | head -c 1000000; echo; echo the end; exit 1;;\n"
+	"meet) until [ $(grep -c off log) -ge 2 ]; do sleep 0.01; done;;\n"
 	"flood) exec yes;;\n"
 	"signal) kill -SEGV $$;;\n"
 	"fail) echo first; echo 'ERROR: Failed: no plug'; echo; exit 1;;\n"
@@ -335,14 +336,12 @@ TOOL_TEST(list_of_plugs)
 	assert_calls("");
 }
 
-/* Several devices come at once. */
+/* Devices are switched concurrently: neither agent finishes until both have started. */
 TOOL_TEST(side_by_side)
 {
-	add(w, "hang", "");
-	add(w, "hang", "");
-	set_timeouts(w, 1000);
-	run(w, FENCE_VERB_OFF);
-	assert_true(w->took_us < 2 * USEC_PER_SEC);
+	add(w, "meet", "1");
+	add(w, "meet", "2");
+	confirms(w);
 }
 
 /* ---- secrets ---- */

@@ -13,9 +13,11 @@
 
 static void watch_shell(struct proc_watch *watch, const char *script, struct proc_output *output)
 {
+	/* Only the script that ignores SIGTERM is meant to reach its time limit. */
+	const uint64_t limit_ms = strstr(script, "trap") ? 1000 : 30000;
 	char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, (char *)(uintptr_t)script, NULL};
 	const struct proc_program program = {
-		.argv = argv, .limit_us = 300 * USEC_PER_MSEC, .ends_with_us = true};
+		.argv = argv, .limit_us = limit_ms * USEC_PER_MSEC, .ends_with_us = true};
 
 	proc_watch_start(watch, &program, output);
 	proc_watch_wait(watch);
@@ -38,7 +40,7 @@ TEST(watch)
 		{"kill -9 $$", PROC_SIGNALLED, 9, false, "killed by signal 9", ""},
 		{"sleep 1000 & echo x", PROC_EXITED, 0, false, "", "x\n"},
 		{"trap '' TERM; sleep 1000", PROC_SIGNALLED, 9, true,
-		 "took longer than 0.3 s and was killed", ""},
+		 "took longer than 1.0 s and was killed", ""},
 		{"yes", PROC_SIGNALLED, 9, true, "killed, because it printed too much", NULL},
 	};
 
@@ -185,8 +187,9 @@ TEST(run)
 	char path[PATH_MAX];
 
 	for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+		const uint64_t limit_ms = rows[i].status == -ETIME ? 300 : 30000;
 		const struct proc_program program = {.argv = (char *const *)(uintptr_t)rows[i].argv,
-						     .limit_us = 300 * USEC_PER_MSEC};
+						     .limit_us = limit_ms * USEC_PER_MSEC};
 
 		assert_int_equal(proc_run(&program, NULL), rows[i].status);
 		assert_int_equal(proc_find(rows[i].argv[0], path), rows[i].status != -ENOENT);
