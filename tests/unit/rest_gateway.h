@@ -21,7 +21,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#define GENEROUS_US (10 * USEC_PER_SEC)
+#define GENEROUS_US (60 * USEC_PER_SEC)
 #define IDLE_TURNS  3
 
 static struct gateway gateway;

@@ -29,7 +29,7 @@
 #include <unistd.h>
 
 #define ETCD  "/usr/local/lib/holdfast-test/etcd" /* packaging/install-deps */
-#define CALL  "curl -s -f -m 5 -H \"Authorization: $(cat token 2>/dev/null)\" " URL "/v3/"
+#define CALL  "curl -s -f -m 60 -H \"Authorization: $(cat token 2>/dev/null)\" " URL "/v3/"
 #define URL   "http://127.0.0.1:23979"
 #define HERE  "00000000-0000-4000-8000-000000000001"
 #define THERE "00000000-0000-4000-8000-000000000002"

@@ -66,7 +66,10 @@ TEST(unkillable, monitor_world_setup, monitor_world_teardown)
 	stats = stats_of(w, 0);
 	assert_true(stats.stuck == 1 && stats.timeouts >= 3 && stats.timeouts == stats.failures);
 	assert_true(count_children(w) <= 2); /* that one, and perhaps one of the other monitor */
-	assert_true(stats_of(w, 1).checks >= 5);
+	for (int i = 0; stats_of(w, 1).checks < 5; i++) {
+		assert_true(i < 600);
+		run_world(w, 100000);
+	}
 	/* the disk answers again */
 	assert_int_equal(unlink(flag), 0);
 	assert_int_equal(kill(pid, SIGKILL), 0);

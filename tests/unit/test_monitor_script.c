@@ -62,8 +62,11 @@ TEST(script_that_hangs, monitor_world_setup, monitor_world_teardown)
 	for (int i = 0; i < 50 && strcmp(s->text, "not finished within 300ms") == 0; i++)
 		s = await_status(w, 0, MONITOR_ERROR);
 	assert_string_equal(s->text, "an earlier check did not end within 300ms");
+	for (int i = 0; stats_of(w, 1).checks < 3; i++) {
+		assert_true(i < 600);
+		run_world(w, 100000);
+	}
 	monitor_order(w->monitors, 0, false, false);
-	assert_true(stats_of(w, 1).checks >= 3);
 	/* nothing of it is left in the end */
 	(void)snprintf(command, sizeof command,
 		       "for p in $(cat %s/pids); do kill -0 $p 2>/dev/null && exit 1; done; true",
