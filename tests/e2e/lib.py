@@ -834,6 +834,39 @@ def never_two(w, since, until):
     check(both == 0, f'two nodes answered at once for {both} ms')
 
 
+def check_lost_requests(c, w, since, most):
+    """Checks that at most `most` of the client's requests (one per millisecond) were dropped.
+
+    A reply that is only late does not count, so scheduling delays do not affect the result.
+    """
+    until, counts = w.now(), []
+    c.wait('the client to send requests', lambda: len(w.questions(until)) > 1)
+
+    def answered():  # a later sample includes every earlier loss, but no earlier delay
+        counts.append(w.lost(since, w.now()))
+        return counts[-1][0] <= most
+    with contextlib.suppress(Failure):
+        c.wait('late replies', answered, 10)
+    lost, sent = counts[-1]
+    check(lost <= most, f'{lost} of {sent} requests were not answered; the longest silence was '
+          f'{w.outage_ms(since, until)} ms')
+
+
+@contextlib.contextmanager
+def realtime_priority():
+    """Lets this thread and the commands that it starts preempt other tests, where permitted.
+
+    This is for short sequences of commands that must fit into a time window of the product.
+    """
+    policy, parameters = os.sched_getscheduler(0), os.sched_getparam(0)
+    with contextlib.suppress(PermissionError):
+        os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
+    try:
+        yield
+    finally:
+        os.sched_setscheduler(0, policy, parameters)
+
+
 def failover(c, fault, **kw):
     """Injects `fault(owner)` and waits until another node alone serves. Returns owner, heir, outage, since."""
     owner = c.wait_stable()

@@ -58,7 +58,7 @@ class Isolated(Volumes):
         for process in self.units.values():
             process.send_signal(signal.SIGTERM)  # so that it ends its service
             with contextlib.suppress(subprocess.TimeoutExpired):
-                process.wait(5)
+                process.wait(30)
         if self.units:
             sh('umount', self.bpf, check=False)
         self.units = {}

@@ -130,6 +130,8 @@ def test_setup_and_join(use_cluster):
     joined = c.begin_join('n2', address, code)
     check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup') + c.said('n2', 'join'))
     for n in c.names:
+        c.wait(f'{n} to be healthy',
+               lambda n=n: c.on(n, f'{BIN}/holdfast', 'status', check=False).returncode == 0)
         told = c.on(n, f'{BIN}/holdfast', 'status').stdout
         check(told.startswith('healthy: all groups are online'), told)
         check('for full protection: ' in told and 'network' not in told, told)

@@ -30,6 +30,10 @@ def manager_of(c, node):
     return c.wait(f'the manager of {node}', lambda: trouble.find_manager(c.agents[node].pid))
 
 
+def wait_healthy(c, node):
+    c.wait(f'{node} to be healthy', lambda: c.status(node)['verdict']['level'] == 'healthy')
+
+
 @pytest.mark.serial
 def test_manager_dies(cluster):
     """After each kind of trouble the very next command is answered; the service sees nothing, and who follows the events goes on."""
@@ -39,6 +43,7 @@ def test_manager_dies(cluster):
     c = cluster
     owner, w = c.wait_stable(), watched(c)
     begin, before, asked = w.now(), epochs(c), other(c, owner)
+    wait_healthy(c, asked)
     c.spawn_here([os.path.join(BIN, 'holdfast'), '--socket', c.socket(asked), 'events', '--follow', '-n', '3'], 'follower.log')
     c.wait('the newest events', lambda: followed() >= 3)
     for what, make in trouble.TROUBLES.items():
@@ -147,6 +152,7 @@ def test_manager_upgraded(use_cluster):
     for n in c.names:
         c.start(n, programs)
     owner = c.wait_stable()
+    wait_healthy(c, owner)
     shutil.copy('/bin/false', f'{programs}/new')
     os.rename(f'{programs}/new', f'{programs}/holdfast-manager')
     os.kill(manager_of(c, owner), signal.SIGKILL)

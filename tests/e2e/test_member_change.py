@@ -220,6 +220,7 @@ def change_takeover(c, takeover):
     since = w.now()
     with Manager(c) as manager:
         said = apply(c, other(c, owner), c.config_text(owner))
+        c.wait('all daemons to restart', lambda: set(manager.started) == set(c.names))
         c.wait_stable()
     check(sorted(manager.started) == c.names, f'{manager.started} were started again: {said}')
     check(c.holders() == [owner], 'the group moved')

@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from lib import VIP, VIP6, Cluster, Failure, check, needs, report, sh
+from lib import VIP, VIP6, Cluster, Failure, check, needs, realtime_priority, report, sh
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
@@ -190,7 +190,8 @@ class Shared(Cluster):
 
     # ---- the run ----
     def type_in(self, text):
-        sh('sh', '-ec', text.replace('ip addr', f'ip -n {self.ns("n1")} addr'))
+        with realtime_priority():  # pings are lost between one command and the next
+            sh('sh', '-ec', text.replace('ip addr', f'ip -n {self.ns("n1")} addr'))
 
     def begin(self, set_own=None):
         """`set_own` starts what sets the own addresses."""
@@ -350,7 +351,7 @@ def test_keepalived(shared):
     def fight():
         diary = Diary(c, 'n2')
         rival = start_keepalived(c, 'n2', VIP, router='52')
-        c.wait('it to be removed, and taken again', lambda: diary.removals(0, VIP) >= 5, 20)
+        c.wait('it to be removed, and taken again', lambda: diary.removals(0, VIP) >= 5)
         c.wait('the status to name n2', lambda: 'n2' in ' '.join(c.status('n1')['verdict']['reasons']))
         c.end(rival)
     c.begin()

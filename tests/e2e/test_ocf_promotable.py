@@ -108,7 +108,9 @@ class Redis(Servers):
     def ask(self, node, *words):
         """`node` None: as a client, at the floating IP."""
         where = ['-s', f'{self.home(node)}/run/redis.sock'] if node else ['-h', VIP]
-        return self.run_in('c', 'timeout', '3', 'redis-cli', *where, *words, check=False).stdout.strip()
+        limit = '20' if node else '3'  # only requests to the floating IP are lost and repeated
+        return self.run_in('c', 'timeout', limit, 'redis-cli', *where, *words,
+                           check=False).stdout.strip()
 
     def put(self, key, *copies):
         self.until(f'{key} to be written', lambda: self.ask(None, 'set', key, 'yes') == 'OK')

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib import Cluster, Failure, report
+from lib import Cluster, Failure, realtime_priority, report
 
 pytestmark = pytest.mark.netns
 
@@ -175,8 +175,8 @@ def test_start_failure(use_cluster):
     c.flag('fail-start-a')
     r = c.cli('n1', 'group', 'start', 'web', '--wait', '--timeout', '30', check=False)
     check(r.returncode == 1, f'a start that fails must be told: exit {r.returncode} {r.stdout}{r.stderr}')
-    check(c.state('n2', 'resources', 'a') == 'Online Failure', c.state('n2', 'resources', 'a'))
-    check(c.state('n2', 'groups', 'web') == 'Error', c.state('n2', 'groups', 'web'))
+    c.wait_state('n2', 'resources', 'a', 'Online Failure')
+    c.wait_state('n2', 'groups', 'web', 'Error')
     report(r.stderr.strip().splitlines()[-1])  # what it said before depends on who was faster
 
 
@@ -229,7 +229,7 @@ def test_servers(use_cluster):
     rest = [n for n in c.names if n != owner]
     c.wait_state(rest[0], 'groups', 'web', 'Online')
     check(c.current(rest[0], 'web') != owner, 'it must have moved')
-    check(c.object(rest[0], 'servers', owner)['state'] == 'left', 'left in good order')
+    c.wait('it to have left', lambda: c.object(rest[0], 'servers', owner)['state'] == 'left')
     check(not c.events(rest[0], 'node-silent'), 'that is no death')
     check(c.powered(owner) == [], 'stop is no shutdown')
     c.do(rest[0], 'server', 'start', owner)
@@ -241,7 +241,8 @@ def test_servers(use_cluster):
     c.wait_state(rest[0], 'groups', 'web', 'Online')
     c.do(rest[0], 'server', 'shutdown', rest[1], '--yes', '--force')
     c.wait('the shutdown', lambda: c.powered(rest[1]) == ['shutdown'])
-    check('was stopped' in c.cli(rest[0], 'explain', 'web').stdout, 'the timeline must tell of the orderly stop')
+    c.wait('the timeline to show the orderly stop',
+           lambda: 'was stopped' in c.cli(rest[0], 'explain', 'web').stdout)
     check(c.powered(rest[0]) == [], 'nobody else is touched')
 
 
@@ -291,13 +292,8 @@ def test_whole_cluster(use_cluster):
     c.wait('all to be powered off', lambda: all(c.powered(n) == ['reboot', 'shutdown'] for n in c.names))
 
 
-@pytest.mark.root
-@pytest.mark.slow
-def test_ratio(use_cluster):
-    """A longer timeout holds everywhere, a pause that would have been a death is none, and it ends by itself."""
-    c = use_cluster(Operated(one_group).up())
+def pause_under_ratio(c):
     c.do('n1', 'toratio', 'set', '10', '6s')
-    since = time.monotonic()
     for n in c.names:  # accepted: the row is everywhere; in force: when the longer lease is on disk (P4)
         c.wait(f'the ratio to be in force at {n}', lambda n=n: (lambda s: s['ratio'] == 10 and s['timeout_in_force_us']
                                                                 == 10 * s['timeout_us'])(c.status(n)))
@@ -306,12 +302,23 @@ def test_ratio(use_cluster):
     c.freeze('n3')
     time.sleep(0.9)  # three timeouts of 300 ms: the point of the test
     c.thaw('n3')
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_ratio(use_cluster):
+    """A longer timeout holds everywhere, a pause that would have been a death is none, and it ends by itself."""
+    c = use_cluster(Operated(one_group).up())
+    with realtime_priority():  # the pause must end before the ratio does
+        pause_under_ratio(c)
     check(not c.events('n1', 'node-silent') and not c.events('n2', 'node-silent'), 'nobody died')
     c.wait('the ratio to end', lambda: all(c.status(n)['ratio'] == 1 for n in c.names))
-    took = time.monotonic() - since
-    check(5 < took < 12, f'it was in force for {took:.1f} s instead of 6')
     for n in c.names:
         c.wait(f'{n} to say that it ended', lambda n=n: c.events(n, 'ratio-ended'))
+    began, ended = (min(e['wall_us'] for e in c.events('n1', name))
+                    for name in ('ratio-set', 'ratio-ended'))
+    took = (ended - began) / 1e6
+    check(5 < took < 12, f'it was in force for {took:.1f} s instead of 6')
     c.do('n2', 'toratio', 'set', '2', '30d')
     c.do('n3', 'toratio', 'reset')
     c.wait('the reset', lambda: c.cli('n1', 'toratio', 'show').stdout.startswith('present toratio : 1\n'))
@@ -356,6 +363,7 @@ def test_monitor_states(use_cluster):
     c.flag('sick-critical')
     c.wait_state('n2', 'monitors', 'critical', 'Error')
     check(c.object('n2', 'servers', 'n3')['critical_in_error'] == ['critical'], 'the server must say so')
+    c.wait_state('n1', 'monitors', 'critical', 'Error')
     c.refused('n1', 'group', 'move', 'web', 'n3', says='a monitor reports an error on node n3')
     c.flag('sick-critical', False)
     c.wait_state('n2', 'monitors', 'critical', 'Normal')
@@ -422,6 +430,7 @@ def test_refusals(use_cluster):
     c.cut('n3')
     c.wait('n3 to be alone', lambda: not (c.status('n3') or {}).get('quorate', True))
     c.refused('n3', 'cluster', 'suspend', code=3, says='no quorum')
+    c.wait('n1 to miss n3', lambda: c.object('n1', 'servers', 'n3')['state'] == 'silent')
     c.refused('n1', 'server', 'start', 'n3', says='node n3 is unreachable. If it is on, start holdfastd there')
     check(c.status('n1')['mode'] == 'running', 'nothing half done')
 
@@ -446,8 +455,12 @@ def test_concurrent_commands():
         others = [n for n in c.names if n != owner]
         order_done(c, owner, others)
         conflicts = 0
+
+        def move_to(node):
+            with realtime_priority():
+                return c.cli(node, 'group', 'move', 'web', node, check=False)
         for _ in range(20):  # two administrators at the same moment
-            said = list(pool.map(lambda n: c.cli(n, 'group', 'move', 'web', n, check=False), others))
+            said = list(pool.map(move_to, others))
             accepted = [n for n, r in zip(others, said) if r.returncode == 0]
             # On a busy machine one command can start so late that the two do not overlap.
             if len(accepted) < 2:
@@ -504,10 +517,12 @@ def test_commands_outside_cluster(use_cluster):
     c.cut(n)
     c.wait('it to be alone', lambda: not c.status(n)['quorate'])
     c.wait_state(n, 'servers', n, 'Caution')  # something keeps it out
-    began = time.monotonic()
-    r = c.cli(n, 'status', check=False)
+    with realtime_priority():
+        began = time.monotonic()
+        r = c.cli(n, 'status', check=False)
+        took = time.monotonic() - began
     check(f'{n} is not in the cluster, and no node that is can be reached' in r.stderr and r.returncode == 3, f'{r}')
-    check(time.monotonic() - began < 4, 'it must not take long')
+    check(took < 4, f'the command waited {took:.1f} s for unreachable nodes')
 
 
 @pytest.mark.root

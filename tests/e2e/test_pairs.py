@@ -296,8 +296,8 @@ def test_site_replication_program(use_cluster):
     check(here.running('app') and not there.running('app'), 'it runs at the wrong site')
     there.wait_group('m3', 'data')
     for c in p.both:
-        status = c.cli(c.names[2], 'status', check=False)
-        check(status.returncode == 0, status.stdout)
+        c.wait(f'{c.NAME} to be healthy',
+               lambda c=c: c.cli(c.names[2], 'status', check=False).returncode == 0)
     source, copy = p.both
     for _ in range(2):
         source.cli(source.names[0], 'volume', 'switch', 'db', '--wait')

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Where groups may be, and the last order that counts, on three real agents."""
+import contextlib
 import os
 import signal
 import time
@@ -30,8 +31,7 @@ def test_health_check_controls_placement(use_cluster):
     c.order('proxy', 'look')
     c.wait('it to be nowhere', lambda: (c.group('n1', 'web').get('blocked') or {}).get('word') == 'unfit')
     c.wait('its stop', lambda: not c.running('sweb'))
-    verdict = c.status('n1')['verdict']
-    check(verdict['level'] == 'down', f'a check that fails everywhere: {verdict}')
+    c.wait('the verdict "down"', lambda: c.status('n1')['verdict']['level'] == 'down')
     c.repair('proxy', 'look')
     c.wait_group('n1', 'web')
     c.check_single()
@@ -74,10 +74,14 @@ def test_last_command_wins(use_cluster):
     server = next(s for s in c.status('n2')['servers'] if s['name'] == 'n1')
     check(server['mode'] == 'online' and c.events('n1', 'node-stays'), f'it stays: {server["mode"]}')
     check(c.running('sip') == ['n1'], 'what had not been stopped goes on')
-    for pid in c.tree('n1'):  # the stop gives up, before its time
-        with open(f'/proc/{pid}/cmdline', 'rb') as f:
-            if f.read().startswith(b'sleep'):
-                os.kill(pid, signal.SIGKILL)
+
+    def hanging_stop():
+        for pid in c.tree('n1'):
+            with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
+                if f.read().startswith(b'sleep'):
+                    return pid
+        return None
+    os.kill(c.wait('the stop program', hanging_stop), signal.SIGKILL)  # it fails before its timeout
     c.wait_group('n2', 'web', current=['n1'])
     check(c.told('sweb')[-2:] == [('n1', 'stop'), ('n1', 'start')], f'started as it was: {c.told("sweb")}')
     c.repair('sweb', 'hang-stop')
@@ -100,7 +104,8 @@ def test_colocation(use_cluster):
     c.order('sapp', 'slow-stop')
     c.cli('n3', 'group', 'move', 'db', 'n2')
     c.wait('app to stop first', lambda: c.told('sapp')[-1] == ('n1', 'stop'))
-    check(c.told('sdb') == [('n1', 'start')] and c.group('n3', 'db')['waits_for'] == 'app', 'db waits for it')
+    c.wait('db to wait for app', lambda: c.group('n3', 'db')['waits_for'] == 'app')
+    check(c.told('sdb') == [('n1', 'start')], 'db did not wait for app')
     c.repair('sapp', 'slow-stop')
     both('n2')
     c.cli('n3', 'group', 'move', 'app', 'n3', '--wait')

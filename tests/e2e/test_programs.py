@@ -30,7 +30,7 @@ def daemon(c, name, extra=''):
         f.write(DAEMON)
     os.chmod(path, 0o755)
     verbs = ' '.join(f'{v} = [ "{path}", "{name}", "{c.dir}", "{v}" ];' for v in ('start', 'stop'))
-    return f'{{ type = "exec"; name = "{name}"; {verbs} start_timeout = "1s"; stop_timeout = "20s"; {extra} }}'
+    return f'{{ type = "exec"; name = "{name}"; {verbs} start_timeout = "20s"; stop_timeout = "20s"; {extra} }}'
 
 
 def alive(c, name):
@@ -77,7 +77,8 @@ def test_daemons(use_cluster):
     check(alive(c, 'db') == {'n1': first}, 'a killed agent leaves it alone')
     os.kill(first, signal.SIGKILL)
     c.wait('the end of its only process to be noticed', lambda: c.events('n2', 'resource-lost'))
-    c.wait_group('n2', 'app')
+    c.wait('a new daemon', lambda: set(alive(c, 'db').values()) - {first})
+    c.wait_group('n2', 'app', current=list(alive(c, 'db')))
     owner = c.group('n2', 'app')['current']
     check(list(alive(c, 'db')) == [owner], f'it runs again: {alive(c, "db")}')
     # its stop program does nothing
@@ -85,10 +86,13 @@ def test_daemons(use_cluster):
     check(not alive(c, 'db'), 'nothing is left of it')
     c.wait('it to be said', lambda: any('left running were ended' in e['text'] for e in c.events('n2', 'resource-offline')))
     # it comes up after the time limit of its start, in a session of its own
+    text = c.config_text('n1')  # only the starts that must fail get a short timeout
+    c.apply(text.replace('start_timeout = "20s"', 'start_timeout = "1s"'))
     open(f'{c.dir}/db.late', 'w', encoding='ascii').close()
     c.cli('n2', 'group', 'start', 'app')
     c.wait('all to have failed', lambda: c.events('n2', 'final-action'))
     check(not waiting(c, 'db'), 'nothing comes up later')
+    c.apply(text)
     os.unlink(f'{c.dir}/db.late')
     c.cli('n2', 'group', 'start', 'app', '--wait')
     check(len(alive(c, 'db')) == 1, f'it runs once: {alive(c, "db")}')
@@ -110,7 +114,7 @@ def test_notified(use_cluster):
         with open(f'{c.dir}/notify', 'w', encoding='ascii') as f:
             f.write(NOTIFY.replace('DIR', c.dir))
         os.chmod(f'{c.dir}/notify', 0o755)
-        return [group('app', [c.service('sapp')], extra=f'notify = [ "{c.dir}/notify" ]; notify_timeout = "1s";')]
+        return [group('app', [c.service('sapp')], extra=f'notify = [ "{c.dir}/notify" ]; notify_timeout = "5s";')]
 
     def told(c, node):
         with open(f'{c.dir}/told', encoding='ascii') as f:
@@ -125,7 +129,7 @@ def test_notified(use_cluster):
     check(told(c, 'n1')[-1][1:] == ['admin', 'n1'], told(c, 'n1'))
     c.wait('the failures to be said', lambda: {e['node'] for e in c.events('n1', 'notify-failed')} == {'n2', 'n3'})
     texts = ' '.join(e['text'] for e in c.events('n1', 'notify-failed'))
-    check('exit status 3' in texts and 'aborted after 1s' in texts, texts)
+    check('exit status 3' in texts and 'aborted after 5s' in texts, texts)
     c.block('n1')
     c.wait('n1 to know that it cannot have it', lambda: told(c, 'n1')[-1][0].endswith('>unavailable'))
     check(told(c, 'n1')[-1][1] == 'no-quorum', told(c, 'n1'))

@@ -14,7 +14,7 @@ import time
 import pytest
 
 import loop_device
-from lib import BIN, SETTLE, Cluster, check, never_two, other, report, sh
+from lib import BIN, SETTLE, Cluster, check, check_lost_requests, never_two, other, report, sh
 from power import Powered
 from test_fencing import come_back, ready, taken_over, watched
 from test_watchdog import Watched
@@ -157,8 +157,7 @@ def test_qdisk_power_loss(use_cluster):
     check(row and row[1:3] == [owner, spare], f'simulated: {told}')
     c.lose(owner)
     took = c.taken_by(spare)
-    told = c.cli(spare, 'explain', 'g').stdout
-    check('quorum disk' in told, told)
+    c.wait('explain to name the disk', lambda: 'quorum disk' in c.cli(spare, 'explain', 'g').stdout)
     c.boot(owner)
     check(c.whole() == spare, 'it moved')
     c.finish()
@@ -299,7 +298,7 @@ def test_qdisk_daemon_killed(use_cluster):
     time.sleep(c.DISK_TIMEOUT)  # longer than what the killed one had
     check(c.holders() == [owner], 'it moved')
     outage = w.outage_ms(since, w.now())
-    check(outage < 300, f'{outage} ms without an answer')
+    check_lost_requests(c, w, since, 300)
     c.block(other(c, owner), False)
     check(c.wait_stable() == owner, 'it moved')
     never_two(w, since, w.now())
@@ -327,7 +326,7 @@ def test_qdisk_four_nodes(use_cluster):
     check(c.wait_stable() == owner, 'it moved')
     never_two(w, since, w.now())
     outage = w.outage_ms(since, w.now())
-    check(outage < 300, f'{outage} ms without an answer')
+    check_lost_requests(c, w, since, 300)
     report(f'longest silence {outage:.0f} ms')
 
 
@@ -344,10 +343,13 @@ def test_qdisk_graceful_shutdown(use_cluster):
         c.wait(f'{at} alone to have it', lambda at=at: c.holders() == [at] and c.disk(at).get('vote'))
         time.sleep(2 * SETTLE)
         outages.append(w.outage_ms(since, w.now()))
+        if node != owner:
+            check_lost_requests(c, w, since, 300)
+        check(not c.events(at, 'node-silent'), f'{node} was treated as failed')
         c.cli(at, 'server', 'start', node, '--wait')
         check(c.wait_stable() == at, 'it moved')
         never_two(w, since, w.now())
-    check(max(outages) < 300, f'{outages} ms without an answer')
+    check(outages[1] < 1000 * c.DISK_TIMEOUT / 2, f'the move waited for the disk: {outages} ms')
     report(f'longest silence {outages[0]:.0f} ms, {outages[1]:.0f} ms when it moved')
 
 

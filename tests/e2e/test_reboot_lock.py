@@ -25,6 +25,7 @@ def holders(c, node):
 def test_reboot_lock(use_cluster):
     """All nodes ask at the same moment, and each waits for its turn; then one does not come back."""
     c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])]).up().ready('app'))
+    c.wait_agreed()
     c.cli('n2', 'may', 'reboot')
     check(json.loads(c.cli('n2', 'may', 'reboot', 'n1', '--json').stdout)['may'], 'n1 may go')
     turns = {n: ask(c, n, '--take', '--wait') for n in c.names}

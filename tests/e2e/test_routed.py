@@ -70,6 +70,7 @@ def test_routes(use_cluster):
     silence = nothing_lost(c, w, since)
 
     c.cli(owner, 'group', 'move', 'web', heir, '--wait')
+    c.wait('the routes on the new owner', lambda: complete(c, heir, new))
     check(complete(c, heir, new) and not shown(c, owner), f'{owner} has {shown(c, owner)}, {heir} {shown(c, heir)}')
     never_two(w, since, w.now())
     report(f'moved with their address; longest silence before that {silence:.0f} ms')

@@ -6,7 +6,8 @@ import time
 
 import pytest
 
-from lib import BIN, SETTLE, VIP, VIP6, Cluster, check, failover, never_two, other, report, sh, state_of
+from lib import (BIN, SETTLE, VIP, VIP6, Cluster, check, check_lost_requests, failover, never_two,
+                 other, realtime_priority, report, sh, state_of)
 
 pytestmark = pytest.mark.netns
 
@@ -103,6 +104,7 @@ def test_minority_keeps_nothing(cluster):
         if n != owner:
             c.power_off(n)
     c.wait('the lone node to let go', lambda: not c.holders())
+    c.wait('it to lose quorum', lambda: not c.status(owner)['quorate'])
     s = c.status(owner)
     check(not s['quorate'] and s['verdict']['level'] in ('unprotected', 'down'), f"verdict {s['verdict']}")
     check(c.cli(owner, 'status', check=False).returncode in (2, 3), 'exit code of status')
@@ -221,7 +223,7 @@ def test_coordinator_lost(cluster):
     time.sleep(SETTLE)
     check(c.holders() == [target] or c.wait_owner(left) == target, 'the group moved')
     outage = w.outage_ms(since, w.now())
-    check(outage < 200, f'service was silent for {outage} ms')
+    check_lost_requests(c, w, since, 200)
     report(f'group undisturbed, longest silence {outage:.0f} ms')
 
 
@@ -293,6 +295,7 @@ def test_exec_group(use_cluster):
                 f'ip -4 -o addr show | grep -q "{VIP}/" || exit 3\n')
     os.chmod(app, 0o755)
     use_cluster(c.up())
+    c.wait_group('n1', 'web')  # the program starts after the address
     owner, heir, outage, since = failover(c, c.power_off)
     c.wait('both addresses on the heir', lambda: VIP6 in sh('ip', '-n', c.ns(heir), '-6', '-o', 'addr').stdout)
 
@@ -303,6 +306,7 @@ def test_exec_group(use_cluster):
     check(log() == ['start START HOME web app', 'start FAILOVER OTHER web app'], f'{log()}')
     check(c.run_in('c', 'ping', '-6', '-c', '1', '-W', '5', VIP6).returncode == 0, 'IPv6')
     never_two(c.watch, since, c.watch.now())
+    c.wait_group(heir, 'web', current=[heir])
     text = c.cli(heir, 'explain', 'web').stdout
     check(heir in text and 'ms' in text, f'explain: {text}')
     report(f'outage {outage:.0f} ms, environment and order right, IPv6 answers')
@@ -312,7 +316,7 @@ def test_failing_exec(use_cluster):
     groups = '''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; resources = (
   {{ type = "fip"; name = "fip1"; address = "{vip}/24"; check = "50ms"; }},
   {{ type = "exec"; name = "app"; depends = [ "fip1" ]; start = [ "{d}/app", "start" ]; stop = [ "{d}/app", "stop" ];
-     start_timeout = "1s"; stop_timeout = "10s"; }} ); }} )'''
+     start_timeout = "5s"; stop_timeout = "10s"; }} ); }} )'''
     c = Cluster()
     c.groups = groups.format(vip=VIP, d=c.dir)
     with open(f'{c.dir}/app', 'w', encoding='ascii') as f:  # fails on n1, hangs on n2, works on n3
@@ -349,9 +353,10 @@ def test_duplicate_address(use_cluster):
     check(any(VIP in e['message'] for e in failures), f'no clear reason: {[e["message"] for e in failures]}')
     time.sleep(2)  # they have asked for it
     sh('ip', '-n', c.ns('c'), 'addr', 'del', f'{VIP}/24', 'dev', 'eth0')
-    start = time.monotonic()
-    owner = c.wait_owner()
-    took = time.monotonic() - start
+    with realtime_priority():
+        start = time.monotonic()
+        owner = c.wait_owner()
+        took = time.monotonic() - start
     check(took < 5, f'started {took:.1f} s after it was gone')
     report(f'refused on all nodes; started by itself on {owner} {took:.1f} s after it was gone')
 

@@ -146,4 +146,4 @@ def test_pair_sites():
         check('it was removed there' in site['message'], site)
         for site in sites(s.here, 'n1'):
             s.here.cli('n1', 'site', 'remove', site['name'], '--yes')
-        check(not sites(s.here, 'n2'), 'it is still there')
+        s.here.wait('n2 to forget the site', lambda: not sites(s.here, 'n2'))

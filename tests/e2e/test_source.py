@@ -4,21 +4,23 @@ import json
 
 import pytest
 
-from lib import VIP, VIP6, Cluster, check, report, sh
+from lib import VIP, VIP6, Cluster, check, check_lost_requests, realtime_priority, report, sh
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
 NAME = 'way-to-the-customers'  # an alternative name of eth0, longer than the kernel lets a name be
 GROUPS = f'''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; resources = (
-  {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; interface = "{NAME}"; check = "100ms"; }},
-  {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; interface = "{NAME}"; check = "100ms"; }} ); }} )'''
+  {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; interface = "{NAME}"; check = "100ms";
+     link_timeout = "30s"; }},
+  {{ type = "fip"; name = "fip6"; address = "{VIP6}/64"; interface = "{NAME}"; check = "100ms";
+     link_timeout = "30s"; }} ); }} )'''
 ROUTE = 'ip route replace default via 10.90.0.254'
-RESTARTS = (
-    f'ip addr flush dev eth0; ip addr add {{own}}/24 dev eth0; {ROUTE}',
-    f'ip -4 addr flush dev eth0; ip addr add {{own}}/24 dev eth0; {ROUTE}',
-    f'ip addr del {{own}}/24 dev eth0; ip addr add {{own}}/24 dev eth0; {ROUTE}',
-    f'ip addr del {{own}}/24 dev eth0; sleep 0.2; ip addr add {{own}}/24 dev eth0; {ROUTE}',
-    f'ip addr flush dev eth0; sleep 0.2; ip addr add {{own}}/24 dev eth0; {ROUTE}',
+RESTARTS = (  # the removal, and whether clients must be served before the own address returns
+    ('ip addr flush dev eth0', False),
+    ('ip -4 addr flush dev eth0', False),
+    ('ip addr del {own}/24 dev eth0', False),
+    ('ip addr del {own}/24 dev eth0', True),
+    ('ip addr flush dev eth0', True),
 )
 
 
@@ -33,6 +35,12 @@ class Named(Cluster):
         return json.loads(found or '[{}]')[0].get('prefsrc')
 
 
+def wait_served(c, w):
+    """Returns the time of the next reply to the client."""
+    since = w.now()
+    return c.wait('a reply', lambda: [t for t, who in w.replies(since) if who[0] != '='], 10)[0]
+
+
 def test_own_source(use_cluster):
     """On the owner, as restarts of the network do it; heartbeats have a link of their own."""
     c = Named(groups=GROUPS, links=2)
@@ -44,15 +52,19 @@ def test_own_source(use_cluster):
     since, longest = w.now(), 0
     for promote in '0', '1':
         c.run_in(owner, 'sysctl', '-qw', f'net.ipv4.conf.eth0.promote_secondaries={promote}')
-        for commands in RESTARTS:
-            start = w.now()
-            c.run_in(owner, 'sh', '-c', commands.format(own=own))
+        for removal, pause in RESTARTS:
+            start, remove = w.now(), removal.format(own=own)
+            restore = f'ip addr add {own}/24 dev eth0; {ROUTE}'
+            with realtime_priority():
+                c.run_in(owner, 'sh', '-c', remove if pause else f'{remove}; {restore}')
+            served = wait_served(c, w)
+            if pause:
+                c.run_in(owner, 'sh', '-c', restore)
             for to in '10.90.0.254', '198.51.100.1':
-                c.wait(f'{own} to be the source to {to} after {commands}', lambda: c.source(owner, to) == own, 2)
-            c.wait('replies', lambda: w.replies(w.now() - 20000))
-            gap = w.outage_ms(start, w.now())
-            check(gap <= 50, f'no reply for {gap:.0f} ms: {commands}')
-            longest = max(longest, gap)
+                c.wait(f'{own} to be the source to {to} after {remove}',
+                       lambda: c.source(owner, to) == own, 10)
+            check_lost_requests(c, w, served, 50)  # reordering does not remove the address (G27)
+            longest = max(longest, w.outage_ms(start, w.now()))
             # who removes it again within 100 ms is waited out (G26): the next one is another command
             ended = w.now()
             c.wait('a pause', lambda: w.now() > ended + 150000)

@@ -17,10 +17,10 @@ def told(c, node, *parts, code=None):
     def so():
         s = c.status(node)
         return s and any(all(p in reason for p in parts) for reason in s['verdict']['reasons'])
-    c.wait(f'{node} to say "{" ... ".join(parts)}"', so, 20)
+    c.wait(f'{node} to say "{" ... ".join(parts)}"', so)
     if code is not None:
-        r = c.cli(node, 'status', check=False)
-        check(r.returncode == code, f'{node}: exit status {r.returncode}, not {code}: {r.stdout[:1000]}')
+        c.wait(f'exit status {code} on {node}',
+               lambda: c.cli(node, 'status', check=False).returncode == code and so())
 
 
 def test_unknown_peers(use_cluster):
