@@ -3,6 +3,7 @@
 import http.server
 import json
 import os
+import re
 import subprocess
 import tempfile
 import threading
@@ -31,7 +32,10 @@ class Told(Services):
                 told = [json.loads(line) for line in f if line.endswith('\n')]
         except FileNotFoundError:
             return []
-        return [(m['state'], m['node']) for m in told if any(f'{what} ' in r for r in m['reasons'])]
+        # A closing message has the latest wording of a reason, such as "node n1: ...".
+        ends = {'problem': ' ', 'over': r'\b'}
+        return [(m['state'], m['node']) for m in told
+                if any(re.search(what + ends[m['state']], r) for r in m['reasons'])]
 
     def looked(self, node):
         """When the program has last noted what is wrong."""
@@ -78,6 +82,8 @@ def test_incidents(use_cluster):
     c.wait('the new one to have looked', lambda: c.looked(teller) != before)
     check(c.messages(f'node {lost}') == [('problem', teller)], f'after a restart: {c.messages("node " + lost)}')
     c.boot(lost)
+    c.wait('the node to be healthy again', lambda: all(
+        (c.status(n) or {}).get('verdict', {}).get('level') == 'healthy' for n in c.names))
     c.wait('it to be over', lambda: len(c.messages(f'node {lost}')) > 1)
     check(c.messages(f'node {lost}') == [('problem', teller), ('over', teller)], f'{c.messages("node " + lost)}')
     cut_off(c)

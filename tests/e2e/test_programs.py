@@ -78,7 +78,7 @@ def test_daemons(use_cluster):
     os.kill(first, signal.SIGKILL)
     c.wait('the end of its only process to be noticed', lambda: c.events('n2', 'resource-lost'))
     c.wait('a new daemon', lambda: set(alive(c, 'db').values()) - {first})
-    c.wait_group('n2', 'app', current=list(alive(c, 'db')))
+    c.wait('n2 to know its node', lambda: c.wait_group('n2', 'app')['current'] in alive(c, 'db'))
     owner = c.group('n2', 'app')['current']
     check(list(alive(c, 'db')) == [owner], f'it runs again: {alive(c, "db")}')
     # its stop program does nothing
