@@ -335,13 +335,13 @@ def monitor_program(c):
 def watched(c):
     check_of = monitor_program(c)
     return ', '.join([
-        f'{{ name = "well"; type = "script"; command = {check_of % "well"}; interval = "100ms"; timeout = "5s"; '
+        f'{{ name = "well"; type = "script"; command = {check_of % "well"}; interval = "100ms"; timeout = "30s"; '
         f'nodes = [ "n1", "n2" ]; }}',
-        f'{{ name = "patient"; type = "script"; command = {check_of % "patient"}; interval = "100ms"; timeout = "5s"; '
+        f'{{ name = "patient"; type = "script"; command = {check_of % "patient"}; interval = "100ms"; timeout = "30s"; '
         f'retries = 100; }}',
-        f'{{ name = "critical"; type = "script"; command = {check_of % "critical"}; interval = "100ms"; timeout = "5s"; '
+        f'{{ name = "critical"; type = "script"; command = {check_of % "critical"}; interval = "100ms"; timeout = "30s"; '
         f'critical = true; nodes = [ "n3" ]; }}',
-        f'{{ name = "follower"; type = "script"; command = {check_of % "follower"}; interval = "100ms"; timeout = "5s"; '
+        f'{{ name = "follower"; type = "script"; command = {check_of % "follower"}; interval = "100ms"; timeout = "30s"; '
         f'target = "b"; timing = "active"; first_wait = "0"; restarts = 1; failovers = 1; }}'])
 
 

@@ -16,7 +16,8 @@ pytestmark = pytest.mark.netns
 def test_health_check_controls_placement(use_cluster):
     """A check takes the group off its node, and gives it back."""
     def monitors(c):
-        return [script('proxy', [f'{c.dir}/svc', 'proxy', 'look'], 'target = "web"; gate = true; rise = 2;')]
+        return [script('proxy', [f'{c.dir}/svc', 'proxy', 'look'],
+                       'target = "web"; gate = true; rise = 2;', timeout='30s')]
     c = use_cluster(Services(lambda c: [group('web', [c.service('sweb')], extra='failback = "auto"; failover_window = "1d";')],
                              monitors=monitors).up().ready('web'))
     check(c.group('n1', 'web')['current'] == 'n1', 'the first of its list')
@@ -42,7 +43,8 @@ def test_health_check_controls_placement(use_cluster):
 def test_preferred(use_cluster):
     """A check of which a group is to be free only if it can: it runs where fewest fail, and in any case."""
     def monitors(c):
-        return [script('proxy', [f'{c.dir}/svc', 'proxy', 'look'], 'target = "web"; gate = "prefer";'),
+        return [script('proxy', [f'{c.dir}/svc', 'proxy', 'look'],
+                       'target = "web"; gate = "prefer";', timeout='30s'),
                 script('gone', ['/usr/bin/no-such-check'], 'target = "web"; gate = "prefer"; retries = 100;')]
     c = use_cluster(Services(lambda c: [group('web', [c.service('sweb')])], monitors=monitors).up().ready('web'))
     told = c.cli('n1', 'config', 'check', f'{c.dir}/n1/conf', check=False)

@@ -236,8 +236,8 @@ def test_site_switch(use_cluster):
         before = w.active()
         with realtime_priority():  # the second command must start before the first has finished
             run = [subprocess.Popen(
-                [os.path.join(BIN, 'holdfast'), '--socket', c.socket(n), 'site', 'switch', '--wait'],
-                stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+                [os.path.join(BIN, 'holdfast'), '--socket', c.socket(n), 'site', 'switch',
+                 '--wait'], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
                 for c, n in ((w.here, 'n1'), (w.there, 'm1'))]
         codes = [p.wait() for p in run]
         errors = [p.stderr.read() for p in run]
