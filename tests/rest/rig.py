@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The cluster of the guide's examples, users of its own, gateways on its servers, and a client that looks at every reply.
 
-Servers are network namespaces with their own /etc/passwd, shadow, group and pam.d (`ip netns exec` puts them in place): the
-users of this machine are neither asked nor touched.
+Each node has its own /etc/passwd, shadow, group and PAM service in an overlay on /etc, so the
+users of this machine are not changed.
 """
 import base64
 import contextlib
@@ -96,11 +96,21 @@ class Served:
     def make_net(self):
         super().make_net()
         for n in self.names:
-            self.make_etc(f'/etc/netns/{self.ns(n)}')
+            self.make_etc(self.etc(n))
+
+    def etc(self, node):
+        return f'{self.dir}/{node}-etc'
+
+    def spawn(self, name, args, log, stdin='/dev/null'):
+        """Mounts the node's accounts first. Bind mounts of single files would not do: the kernel
+        detaches them when the host replaces /etc/passwd, as a package that adds a user does."""
+        if name in self.names:
+            mount = f'mount -t overlay -o lowerdir={self.etc(name)}:/etc etc /etc'
+            args = ['sh', '-c', f'{mount} && exec "$@"', 'sh', *args]
+        return super().spawn(name, args, log, stdin)
 
     def make_etc(self, etc):
-        os.makedirs(etc)
-        shutil.copytree('/etc/pam.d', f'{etc}/pam.d', symlinks=True)
+        os.makedirs(f'{etc}/pam.d')
         with open(f'{etc}/pam.d/holdfast-rest', 'w', encoding='ascii') as f:
             f.write(PAM.format(dir=self.dir))
         ids = {name: ID + i for i, name in enumerate([*GROUPS, *USERS])}
@@ -124,16 +134,8 @@ class Served:
         if fd is None:
             os.close(new)
 
-    def leftovers(self):
-        etc = f'/etc/netns/{self.ns("")}'
-        return super().leftovers() + [p for p in (f'{etc}{n}' for n in self.names) if os.path.exists(p)]
-
     def close(self):
         self.enter(self.home)  # who is in there when it is cleared away would be ended with it
-        for n in self.names:
-            shutil.rmtree(f'/etc/netns/{self.ns(n)}', ignore_errors=True)
-        with contextlib.suppress(OSError):
-            os.rmdir('/etc/netns')  # if nobody else has anything there
         super().close()
 
 
@@ -157,7 +159,7 @@ class Rig(Served, Operated):
     # ---- users ----
     def change_file(self, node, name, old, new):
         """In place: the file is mounted where it is read."""
-        with open(f'/etc/netns/{self.ns(node)}/{name}', 'r+', encoding='utf-8') as f:
+        with open(f'{self.etc(node)}/{name}', 'r+', encoding='utf-8') as f:
             text = f.read().replace(old, new)
             f.seek(0)
             f.write(text)
