@@ -28,7 +28,7 @@ class Moves(Volumes):
         return self.cli('n4', 'volume', 'move', 'db', *nodes, '--yes', *(['--wait', '--timeout', '60'] if wait else []), **kw)
 
     def has_copy(self, node):
-        return any(name.startswith('vg0/hf-') for name in self.drbd.nodes[node].volumes)
+        return any(name.startswith('vg0/hf-') for name in list(self.drbd.nodes[node].volumes))
 
 
 def test_volume_moves(use_cluster):
@@ -62,13 +62,14 @@ def test_volume_move_cut(use_cluster):
     """The new copy loses its power in the middle, and who was asked is killed: the move goes on. Then the owner fails."""
     c = use_cluster(Moves())
     c.make()
-    c.drbd.resync_s = 3
+    c.drbd.resync_s = 1000  # until the test interrupts it
     c.move('n2', 'n3', wait=False)
     c.wait('it to be copied', lambda: (c.copies('n1', 'db') or {}).get('n3') == 'copying')
     check(c.has_copy('n2'), 'the former copy is gone before the new one is complete')
     c.kill_agent('n4')
     c.power_off('n3')
     c.write('n1', 'db', b'newer')
+    c.drbd.resync_s = 0.05
     c.start('n4')
     c.boot('n3')
     c.wait_copies('n4', 'db', n1='complete', n3='complete')
@@ -82,11 +83,12 @@ def test_volume_move_back(use_cluster):
     """Taken back in the middle: the former copy begins with new metadata, since DRBD has counted for another one what it lacks."""
     c = use_cluster(Moves())
     c.make()
-    c.drbd.resync_s = 3
+    c.drbd.resync_s = 1000  # until the test interrupts it
     c.move('n2', 'n3', wait=False)
     c.wait('it to be copied', lambda: (c.copies('n1', 'db') or {}).get('n3') == 'copying')
     c.write('n1', 'db', b'newer')
     before = len(c.drbd.nodes['n2'].log)
+    c.drbd.resync_s = 0.05  # for later resyncs only
     c.move('n3', 'n2')
     check(any('create-md' in words for words in c.drbd.nodes['n2'].log[before:]), 'it goes on with old metadata')
     check(c.copies('n4', 'db') == {'n1': 'complete', 'n2': 'complete'}, f'{c.volume("n4", "db")}')
@@ -106,7 +108,7 @@ def test_volume_move_no_room(use_cluster):
     check(refused.returncode == 1 and 'n3' in refused.stderr, f'{refused}')
     check(c.copies('n4', 'db') == {'n1': 'complete', 'n2': 'complete'}, f'{c.volume("n4", "db")}')
     c.wait('it to be taken back', lambda: 'moving' not in c.cli('n4', 'volume', 'move', 'db', 'n2', 'n4', '--yes', check=False).stderr)
-    check(c.events('n4', 'volume-works'), 'its trouble is not over')
+    c.wait('the event that the volume works again', lambda: c.events('n4', 'volume-works'))
     c.drbd.nodes['n3'].free = 1 << 30
     c.move('n2', 'n3')
     report(refused.stderr.strip())

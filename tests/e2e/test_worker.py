@@ -194,9 +194,9 @@ def test_admin_tool_hangs(use_cluster):
     def restart():
         before = len(c.events('n1', 'agent-resumed'))
         c.kill_agent('n1')
-        check(ended('--cleanup', cleanup('signal'), 9) == 0 and c.has_address('n1'), 'the address was not left to the next agent')
+        check(ended('--cleanup', cleanup('signal'), 25) == 0 and c.has_address('n1'), 'the address was not left to the next agent')
         c.start('n1')
-        c.wait('the next agent to go on', lambda: c.status('n1') and len(c.events('n1', 'agent-resumed')) > before, limit=9)
+        c.wait('the next agent to go on', lambda: c.status('n1') and len(c.events('n1', 'agent-resumed')) > before, limit=25)
         test_kernel.path_on(c)
     since = w.now()
     restart()

@@ -202,7 +202,7 @@ class Tcp(threading.Thread):
                 client, _ = self.listener.accept()
             except OSError:
                 continue
-            client.settimeout(2)
+            client.settimeout(20)
             with client:
                 try:
                     while data := client.recv(1000):

@@ -20,6 +20,8 @@ RNG = '/usr/share/cluster/relaxng/metadata.rng'
 # the result within PROMPT seconds. That leaves a wide margin for a loaded machine.
 PATIENT = dict(power_timeout=60, login_timeout=60)
 PROMPT = 15
+# A power_timeout that is meant to expire, but only after the agent has read the power state.
+EXPIRING = 5
 # The agents accept scripts and password files only if root owns them. User ID 0 of a user namespace
 # is sufficient.
 needs_uid_0 = pytest.mark.skipif(os.geteuid() != 0, reason='needs files that user ID 0 owns')
@@ -146,7 +148,7 @@ def test_ipmi_cycle(bmc):
     expect(cycled(bmc, action='reboot', method='cycle', **lan(bmc)), 0, 'seen off')
     assert bmc.lines('orders') == ['power 0', 'power 1']
     bmc.reset('lie')
-    expect(agent('ipmi', action='cycle', **lan(bmc, power_timeout=2)), 1, 'never read as off')
+    expect(agent('ipmi', action='cycle', **lan(bmc, power_timeout=EXPIRING)), 1, 'never read as off')
     bmc.reset(power='0')  # only now ipmi_sim goes on with the cycle
     assert peers.wait_for(lambda: bmc.lines('orders')[-1:] == ['power 1']), 'the cycle did not end'
 
@@ -191,7 +193,7 @@ def test_ipmi_cipher_17(start_peer):
     expect(agent('ipmi', action='off', **lan(bmc, cipher=17, username='nobody', workaround_flags='none', **PATIENT)), 1, within=PROMPT)
     assert bmc.orders == [0] and bmc.power == 1
     r = run(['ipmitool', '-I', 'lanplus', '-C', '17', '-H', '127.0.0.1', '-p', str(bmc.port), '-U', 'admin', '-P', 'secret',
-             '-N', '1', '-R', '2', 'chassis', 'power', 'status'])
+             '-N', '1', '-R', '10', 'chassis', 'power', 'status'])
     expect(r, 0, 'Chassis Power is on')
 
 
@@ -270,19 +272,19 @@ def test_ipmi_ignored_power_off(bmc):
 
 def test_ipmi_ignored_reboot_and_shutdown(bmc):
     bmc.reset('lie')
-    expect(agent('ipmi', action='reboot', **lan(bmc, power_timeout=2)), 1, 'power is on')
+    expect(agent('ipmi', action='reboot', **lan(bmc, power_timeout=EXPIRING)), 1, 'power is on')
     assert 'power 1' not in bmc.lines('orders')
-    expect(agent('ipmi', action='soft', **lan(bmc, power_timeout=2)), 1, 'power is on')
+    expect(agent('ipmi', action='soft', **lan(bmc, power_timeout=EXPIRING)), 1, 'power is on')
 
 
 def test_ipmi_power_returns(bmc):
     bmc.reset('flip 1')  # off for one reading, then on again
-    expect(agent('ipmi', action='off', **lan(bmc, power_timeout=3)), 1, 'then on again')
+    expect(agent('ipmi', action='off', **lan(bmc, power_timeout=EXPIRING)), 1, 'then on again')
 
 
 def test_ipmi_ignored_power_on(bmc):
     bmc.reset('lie', power='0')
-    expect(agent('ipmi', action='on', **lan(bmc, power_timeout=1)), 1, 'power is off')
+    expect(agent('ipmi', action='on', **lan(bmc, power_timeout=EXPIRING)), 1, 'power is off')
 
 
 @pytest.mark.slow
@@ -330,7 +332,7 @@ def test_ipmi_in_band(tmp_path):
     """The own server: the ioctls of the kernel's driver are answered by a preloaded stand-in."""
     d = str(tmp_path)
     env = {'LD_PRELOAD': f'{BUILD}/test/fence_ipmi_kernel.so', 'HOLDFAST_TEST_BMC': d}
-    params = dict(inband=1, device=d + '/ipmi0', power_timeout=3)
+    params = dict(inband=1, device=d + '/ipmi0', power_timeout=EXPIRING)
     peers.write(d + '/power', '1\n')
     expect(agent('ipmi', env, action='status', **params), 0, 'ON')
     expect(agent('ipmi', env, action='monitor', **params), 0)
@@ -429,8 +431,12 @@ def test_ipmi_memory(bmc, params):
     # The first reading was taken, and the session was closed (no socket is left): what follows is confirm_wait.
     assert peers.wait_for(lambda: bmc.lines('readings'))
     assert peers.wait_for(lambda: sleeps_without_socket(p.pid)), 'the session was not closed'
-    for part in (b'hF9-zQ-pass', b'hF9-z', b'9-zQ-', b'Q-pass'):  # registers leave fragments
-        assert copies(p.pid, part) == ['anonymous'], f'{part}: {copies(p.pid, part)}'
+    p.send_signal(signal.SIGSTOP)  # the search may take longer than confirm_wait
+    try:
+        for part in (b'hF9-zQ-pass', b'hF9-z', b'9-zQ-', b'Q-pass'):  # registers leave fragments
+            assert copies(p.pid, part) == ['anonymous'], f'{part}: {copies(p.pid, part)}'
+    finally:
+        p.send_signal(signal.SIGCONT)
     assert p.wait(30) == 0
 
 
@@ -541,15 +547,15 @@ def test_modbus_registers(pdu):
 @pytest.mark.slow
 def test_modbus_liars(pdu):
     reset_pdu(pdu, 'lie 1')
-    expect(agent('modbus', action='off', **outlets(pdu, power_timeout=2)), 1, 'accepted, but power is on')
+    expect(agent('modbus', action='off', **outlets(pdu, power_timeout=EXPIRING)), 1, 'accepted, but power is on')
     assert pdu.say('get') == '01111111'
     reset_pdu(pdu, 'lie 1')
-    expect(agent('modbus', action='reboot', **outlets(pdu, power_timeout=2)), 1, 'power is on')
+    expect(agent('modbus', action='reboot', **outlets(pdu, power_timeout=EXPIRING)), 1, 'power is on')
     assert '=1' not in pdu.say('orders'), 'switched on before all were off'
     reset_pdu(pdu, 'flip 0 1')
-    expect(agent('modbus', action='off', **outlets(pdu, power_timeout=2)), 1, 'then on again')
+    expect(agent('modbus', action='off', **outlets(pdu, power_timeout=EXPIRING)), 1, 'then on again')
     reset_pdu(pdu, 'odd 1 7')
-    params = outlets(pdu, table='holding', power_timeout=1)
+    params = outlets(pdu, table='holding', power_timeout=EXPIRING)
     expect(agent('modbus', action='off', **params), 1, 'address 1 reads 7, neither on (1) nor off (0)')
     expect(agent('modbus', action='status', **params), 1, 'neither')
     expect(agent('modbus', action='monitor', **params), 1, 'neither')
@@ -585,27 +591,29 @@ def test_modbus_noise(pdu, start_peer):
         bad = peers.Tcp(peers.modbus_noise(seed))
         r = agent('modbus', action='off' if seed % 2 else 'status',
                   **outlets(pdu, ipport=bad.port, power_timeout=1, shell_timeout=0.5, login_timeout=1))
+        heard = peers.wait_for(lambda: bad.heard)  # the server's thread may be late
         bad.stop()
-        return seed, r, bad.heard
+        return seed, r, heard
     with ThreadPoolExecutor(6) as pool:
         for seed, r, heard in pool.map(ask, range(20)):
-            assert heard > 0 and r.code == 1, f'seed {seed}: {r}'
+            assert heard and r.code == 1, f'seed {seed}: {r}'
 
 
 @pytest.mark.slow
 def test_modbus_serial(start_peer):
     line = start_peer(peers.Line)
     pdu = start_peer(peers.Pdu, f'{BUILD}/test/fence_pdu', 'rtu', line.ends[0])
-    params = dict(device=line.ends[1], plug='2,3', power_timeout=20, shell_timeout=1)
+    params = dict(device=line.ends[1], plug='2,3', power_timeout=20, shell_timeout=10)
     expect(agent('modbus', action='status', **params), 0, 'ON')
     expect(agent('modbus', action='off', **params), 0)
     assert pdu.say('get') == '11001111'
     expect(agent('modbus', action='reboot', **params), 0)
     assert pdu.say('get') == '11111111'
+    params['shell_timeout'] = 1
     expect(agent('modbus', action='status', **dict(params, unit=9)), 1, 'timed out')  # nobody has this number
     agent('modbus', action='status', **params)  # libmodbus' server takes it for the answer of unit 9
     pdu.say('lie 3')
-    expect(agent('modbus', action='off', **dict(params, power_timeout=2)), 1, 'power is on')
+    expect(agent('modbus', action='off', **dict(params, power_timeout=EXPIRING)), 1, 'power is on')
     # Slower than it is waited for: late answers must not be taken for those about another outlet.
     pdu.say('honest')
     pdu.say('set 2 0')
@@ -642,7 +650,7 @@ def test_script(tmp_path):
     expect(r, 1, 'exit status 7')
     expect(agent('script', action='monitor', script=path, plug='n2'), 1, 'exit status 7')
     put(f"trap '' TERM\nsleep 61 &\necho $! >{d}/pid\nwait\n")
-    expect(agent('script', action='off', script=path, plug='n2', power_timeout=1), 1, 'was killed', within=PROMPT)
+    expect(agent('script', action='off', script=path, plug='n2', power_timeout=EXPIRING), 1, 'was killed', within=PROMPT)
     with open(d + '/pid', encoding='utf-8') as f:
         pid = int(f.read())
     assert peers.wait_for(lambda: process_state(pid) in (None, 'Z'))

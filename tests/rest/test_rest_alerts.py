@@ -10,8 +10,8 @@ import subprocess
 import pytest
 
 from lib import report
-from rig import check, expect, lib
-from test_rest_service import PROMTOOL
+from rig import check, lib
+from test_rest_service import PROMTOOL, metrics
 
 pytestmark = pytest.mark.root
 
@@ -25,7 +25,7 @@ def scrape(r, used):
     """(series, value) of all nodes that answer."""
     out = {}
     for name, gateway in r.main.items():
-        for line in expect(gateway.get('/metrics'), 200).body.decode().splitlines():
+        for line in metrics(r, gateway).splitlines():
             series, _, value = line.rpartition(' ')
             metric, _, labels = series.partition('{')
             if metric in used:

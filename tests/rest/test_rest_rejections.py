@@ -106,7 +106,9 @@ def test_users(r):
         for user, status in (('reader', 403), ('stranger', 403), ('closed', 403), ('user', MAY)):
             with g.client(user) as c:
                 expect(c.post(NOTHING), status)
-                check(status == MAY or f'{V1}{NOTHING} by user {user} from 10.0.0.254: refused' in g.log(), g.log())
+                line = f'{V1}{NOTHING} by user {user} from 10.0.0.254: refused'
+                if status != MAY:
+                    r.wait(f'the log line "{line}"', lambda line=line: line in g.log())
     with r.gateway(read_groups=['stranger'], operate_groups=['reader', 'nobody-at-all']) as g:  # their own, primary groups
         for user, read, operate in (('stranger', 200, 403), ('reader', 200, MAY), ('user', 403, 403)):
             with g.client(user) as c:
@@ -154,34 +156,38 @@ def test_rejected_operations(r):
     """What the cluster does not do: 409, its own sentence, and a word that programs know."""
     main = r.main['server1']
 
+    def post(path, **parameters):
+        return rig.once_free(r, lambda: main.post(path, **parameters))
+
     def no(reason, path, **parameters):
-        reply = main.post(path, **parameters)
+        reply = (main.post if reason == 'busy' else post)(path, **parameters)
         said = reply.data['result'].get('reason')
         check(reply.status == 409 and reason in (None, said), f'{path} should be refused, {reason}: {reply}')
 
     r.tidy()
     for path, flag in (('groups/failover1/stop', 'slow-stop-exec1'), ('groups/failover1/start', 'slow-start-exec1')):
         r.flag(flag)
-        expect(main.post(path, target='server1'), 200)
+        expect(post(path, target='server1'), 200)
         for other in ('groups/failover1/stop', 'groups/failover1/move', 'resources/exec1/stop'):
             no('busy', other)
         no('busy', 'groups/failover1/start', target='server1')
         r.wait('its state to show it', lambda: r.state('groups/failover1')['status'].endswith('Pending'))
         r.flag(flag, False)
         r.settle_group('failover1')
-    expect(main.post('groups/failover1/stop'), 200)
+    expect(post('groups/failover1/stop'), 200)
     r.settle_group('failover1')
     no(None, 'groups/failover1/move')
-    expect(main.post('groups/failover1/start', target='server1'), 200)
+    expect(post('groups/failover1/start', target='server1'), 200)
     r.settle_group('failover1')
-    expect(rig.once_free(r, lambda: main.post('cluster/suspend')), 200)
+    expect(post('cluster/suspend'), 200)
     no('suspended', 'groups/failover1/move')
-    expect(rig.once_free(r, lambda: main.post('cluster/resume')), 200)
+    expect(post('cluster/resume'), 200)
     no(None, 'scripts/run', script='no-such-script', target='server1')
     r.cut('server3')
     r.wait('server3 to be alone', lambda: not (r.status('server3') or {}).get('quorate', True))
     line = r.run_in('server3', 'curl', '-ksu', 'user:password', '-X', 'POST', 'https://127.0.0.1:29009/api/v1/groups/failover2/move')
     check(json.loads(line.stdout)['result'].get('reason') == 'no-quorum', f'alone: {line.stdout}')
+    r.wait_members('server1', ['server1', 'server2'])
     no('needed', 'servers/server2/stop')
     r.mend('server3')
 
@@ -202,10 +208,11 @@ def test_concurrent_operations(r):
     with r.main['server1'].client() as c:
         while True:
             r.wait('server2 to stop', lambda: r.state('servers/server2')['status'] == 'Offline')
-            expect(c.post('servers/server2/start'), 200)
+            expect(rig.once_free(r, lambda: c.post('servers/server2/start')), 200)
             reply = c.post('servers/server2/stop')
             if reply.status != 200:  # else a view had it already: we were too slow
                 break
         expect(reply, 409, 'busy')  # it is heard, and no view has it yet
     r.wait('server2 to start', lambda: r.state('servers/server2')['status'] == 'Online')
-    expect(r.main['server1'].post('groups/failover1/start', target='server1'), 200)
+    main = r.main['server1']
+    expect(rig.once_free(r, lambda: main.post('groups/failover1/start', target='server1')), 200)

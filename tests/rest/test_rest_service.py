@@ -155,13 +155,20 @@ def test_certificate(r):
         expect(g.get('cluster'), 200)
 
 
+def metrics(r, gateway):
+    """Returns a scrape with the daemon's data. A scrape does not wait for a delayed daemon."""
+    def scrape():
+        reply = expect(gateway.get('/metrics'), 200)
+        kind, text = reply.headers['Content-Type'], reply.body.decode()
+        check(kind.startswith('text/plain; version=0.0.4'), kind)
+        return '\nholdfast_up 1\n' in text and text
+    return r.wait(f'{gateway.name} to report holdfast_up 1', scrape)
+
+
 def test_metrics(r):
     """In the format of Prometheus, by its own tool."""
     tool = shutil.which('promtool') or PROMTOOL
-    reply = expect(r.main['server1'].get('/metrics'), 200)
-    check(reply.headers['Content-Type'].startswith('text/plain; version=0.0.4'), reply.headers['Content-Type'])
-    text = reply.body.decode()
-    check('\nholdfast_up 1\n' in text, text)
+    text = metrics(r, r.main['server1'])
     lines = f'{text.count(chr(10))} lines'
     if not os.path.exists(tool):
         pytest.skip('promtool is missing: packaging/install-deps tools')
@@ -285,8 +292,11 @@ def test_agent_lost(r):
     check('\nholdfast_up 0\n' in here.get('/metrics').body.decode(), 'its metrics must say so')
     r.wait('the group to fail over', lambda: (lambda g: (g['status'], g['current']) == ('Online', 'server1'))(
         r.state('groups/failover3')))
-    steps = expect(there.get('explain'), 200).data['steps']
-    check(any(s['event'].get('group') == 'failover3' for s in steps), f'{steps}')
+
+    def explained():
+        steps = expect(there.get('explain'), 200).data['steps']
+        return any(s['event'].get('group') == 'failover3' for s in steps) and steps
+    steps = r.wait('the failover to be explained', explained)
     r.kill_agent('server1')  # nobody can take its groups over: two of three have gone
     r.wait('its group to be unknown', lambda: r.state('groups/failover1', 'server2')['status'] == 'Unknown')
     r.start('server1')
@@ -300,7 +310,8 @@ def test_agent_lost(r):
 def test_agent_unresponsive(r):
     """An agent that takes calls but answers none is told of to everybody who waits."""
     path = f'{r.dir}/silent'
-    with socket.socket(socket.AF_UNIX) as agent, r.gateway(socket=path) as g, ThreadPoolExecutor(4) as pool:
+    with socket.socket(socket.AF_UNIX) as agent, r.gateway(socket=path) as g, ThreadPoolExecutor(5) as pool:
+        expect(g.get('/openapi.json'), 200)  # the login is not part of the measurement
         agent.bind(path)
         agent.listen(8)
         os.chmod(path, 0o666)
@@ -310,11 +321,11 @@ def test_agent_unresponsive(r):
             with socket.socket(socket.AF_UNIX) as client:
                 client.setblocking(False)
                 client.connect_ex(path)
-        asked = time.monotonic()
-        check('\nholdfast_up 0\n' in g.get('/metrics').body.decode(), 'the metrics must say that it is silent')
-        check(g.get('/healthz').status >= 500, 'nor is it healthy')
-        took = time.monotonic() - asked
-        check(took < 4, f'both took {took:.1f} s; who collects metrics gives up before')
+        scrape, health = pool.map(g.get, ('/metrics', '/healthz'))
+        took = time.monotonic() - since
+        check(b'\nholdfast_up 0\n' in scrape.body, 'the metrics must say that it is silent')
+        check(health.status >= 500, 'nor is it healthy')
+        check(took < 5, f'{took:.1f} s: they waited for the 5 s timeout of the status query')
         for reply in waiting:
             check(reply.status >= 500, reply)
         report(f'after {time.monotonic() - since:.0f} s')

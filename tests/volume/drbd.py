@@ -269,13 +269,14 @@ class Resource:
             for r, o, word in ((source, target, 'SyncSource'), (target, source, 'SyncTarget')):
                 r.resync, r.other_state, r.left = word, o.state, left
                 r.tell()
-        end = time.monotonic() + self.kernel.resync_s
+        duration = self.kernel.resync_s
+        end = time.monotonic() + duration
         while time.monotonic() < end:
             time.sleep(0.02)
             with self.kernel.lock:
                 if source.other is not target:
                     return
-                source.left = target.left = int(left * max(0, end - time.monotonic()) / max(self.kernel.resync_s, 0.001))
+                source.left = target.left = int(left * max(0, end - time.monotonic()) / max(duration, 0.001))
         with self.kernel.lock:
             if source.other is not target:
                 return

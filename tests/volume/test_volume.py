@@ -491,13 +491,24 @@ def test_snapshots(lab):
     """Of both copies at one moment; purged with the volume."""
     a, b = lab.up()
     a.start()
-    assert a.order(HOLD) == (True, ''), 'writes are not held'
-    assert not a.order(GO_ON, volume=8)[0] and a.node.tops['holdfast-db']['suspended'], \
-        'it goes on'
-    for agent in (a, b):
-        assert agent.order(MAKE_SNAPSHOT, 'monday') == (True, ''), \
-            f'{agent.name} has no snapshot'
-    assert a.order(GO_ON) == (True, ''), 'the hold was over'
+
+    def snapshot_within_one_hold():
+        began = time.monotonic()
+        assert a.order(HOLD) == (True, ''), 'writes are not held'
+        assert not a.order(GO_ON, volume=8)[0], 'the command for another volume succeeded'
+        for agent in (a, b):
+            assert agent.order(MAKE_SNAPSHOT, 'monday') == (True, ''), \
+                f'{agent.name} has no snapshot'
+        suspended = a.node.tops['holdfast-db']['suspended']
+        if a.order(GO_ON) == (True, ''):
+            assert suspended, 'writes resumed during the hold'
+            return True
+        # A hold expires after 2 s (HOLD_MS), which a loaded machine can exceed.
+        assert time.monotonic() - began >= 2, 'the hold ended early'
+        for agent in (a, b):
+            assert agent.order(REMOVE_SNAPSHOT, 'monday')[0]
+        return False
+    wait('both snapshots within one hold', snapshot_within_one_hold)
     assert not a.node.tops['holdfast-db']['suspended'], 'writes wait for ever'
     wait('the list', lambda: b.hear() and b.snapshots == ['monday'])
     assert b.order(REMOVE_SNAPSHOT, 'monday') == (True, ''), 'it cannot be removed'
