@@ -589,10 +589,13 @@ groups = {self.groups or self.default_groups()};
         os.chmod(path, 0o755)
         return path
 
-    def service(self, name, extra='', depends=None, timeout='20s'):
+    def service(self, name, extra='', depends=None, timeout='20s', start_timeout=None,
+                stop_timeout=None):
         d = f' depends = [ "{depends}" ];' if depends else ''
         return (f'{{ type = "exec"; name = "{name}";{d} start = [ "{self.dir}/svc", "{name}", "start" ]; '
-                f'stop = [ "{self.dir}/svc", "{name}", "stop" ]; start_timeout = "{timeout}"; stop_timeout = "{timeout}"; {extra} }}')
+                f'stop = [ "{self.dir}/svc", "{name}", "stop" ]; '
+                f'start_timeout = "{start_timeout or timeout}"; '
+                f'stop_timeout = "{stop_timeout or timeout}"; {extra} }}')
 
     def running(self, name):
         """Nodes on which the service runs."""
@@ -683,15 +686,24 @@ groups = {self.groups or self.default_groups()};
 
     def wait(self, what, condition, limit=PATIENCE):
         start = time.monotonic()
-        while time.monotonic() < start + limit:
+        while True:
+            # The last attempt begins after the deadline, in case this process was descheduled.
+            expired = time.monotonic() >= start + limit
             if LAG:
                 time.sleep(random.choice((0, 0, LAG * random.random())))
             value = condition()
             if value:
                 return value
+            if expired:
+                raise Failure(f'waited {limit} s for: {what}')
             # Long waits poll less often, to leave the processors to other tests.
             time.sleep(min(0.1, max(0.02, (time.monotonic() - start) / 10)))
-        raise Failure(f'waited {limit} s for: {what}')
+
+    def wait_channels(self):
+        """Waits until every node can forward commands to every node."""
+        for a, b in itertools.product(self.names, repeat=2):
+            self.wait(f'{a} to reach {b}', lambda a=a, b=b: self.cli(
+                a, '-h', b, 'group', 'list', check=False).returncode == 0)
 
     def wait_agreed(self):
         """What a command did is carried out where it is, but others are told only by the next beats."""

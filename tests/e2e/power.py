@@ -7,6 +7,7 @@ the same disk.
 """
 import contextlib
 import fcntl
+import itertools
 import os
 import shutil
 import sys
@@ -25,7 +26,12 @@ MACHINE = """#!/bin/sh
 exec 9>DIR/NODE.lock
 flock 9
 read -r up idle </proc/uptime
+# The BMC's reading changes under the lock, so that it cannot overwrite a later power command.
+update_bmc() {
+	[ -z "$BMC_READING" ] || { echo $1 >"$BMC_READING.mains"; mv "$BMC_READING.mains" "$BMC_READING"; }
+}
 if [ "$1" = 1 ]; then
+	update_bmc 1
 	echo "$up on" >>DIR/NODE.power
 	: >DIR/NODE.boot
 	exit 0
@@ -42,6 +48,7 @@ if [ -e /run/netns/PREFIXNODE ]; then
 fi
 read -r up idle </proc/uptime
 [ "$1" = crash ] && echo "$up crash" >>DIR/NODE.power || echo "$up off" >>DIR/NODE.power
+update_bmc 0
 """
 
 STRIP = """#!/bin/sh
@@ -227,7 +234,10 @@ class Powered(Cluster):
 
     def come_up(self, node):
         flag = f'{self.dir}/{node}.boot'
-        if time.time() - os.stat(flag).st_mtime < self.boot_delay:
+        try:
+            if time.time() - os.stat(flag).st_mtime < self.boot_delay:
+                return
+        except FileNotFoundError:  # powered off again
             return
         with self.locked(node):
             if not os.path.exists(flag):  # off again meanwhile
@@ -251,15 +261,22 @@ class Powered(Cluster):
     def offs(self, node):
         return [t for t, what in self.power_log(node) if what == 'off']
 
+    def power_cuts(self, node):
+        """Like offs(), without the repetitions of a command that a slow device did not answer."""
+        runs = itertools.groupby(self.power_log(node), key=lambda entry: entry[1])
+        return [next(entries)[0] for what, entries in runs if what == 'off']
+
     def die(self, node):
         """Its mains fail: off as by its BMC, which still answers, and says so if it is asked."""
-        sh(f'{self.bmc[node].dir}/machine', '0')
-        peers.write(f'{self.bmc[node].dir}/power', '0\n')
+        self.switch_mains(node, '0')
 
     def come_up_now(self, node):
         """Somebody presses its button."""
-        sh(f'{self.bmc[node].dir}/machine', '1')
-        peers.write(f'{self.bmc[node].dir}/power', '1\n')
+        self.switch_mains(node, '1')
+
+    def switch_mains(self, node, state):
+        bmc = self.bmc[node].dir
+        sh(f'{bmc}/machine', state, env={**os.environ, 'BMC_READING': f'{bmc}/power'})
 
     def crash(self, node):
         """The kernel is gone, the power is not: nothing runs or answers any more, and the BMC reads on."""

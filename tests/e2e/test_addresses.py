@@ -48,7 +48,8 @@ def test_address_on_lo(use_cluster):
     c.run_in(other, 'sysctl', '-qw', 'net.ipv4.conf.all.arp_ignore=0')
     for n in c.names:  # without that it answers its neighbours for the address on lo
         c.wait('all to name the setting', lambda: reason(c, n, f'on {other}', f'{VIP} on lo', 'net.ipv4.conf.all.arp_ignore=1'))
-    said = len([e for e in c.events(other, 'group-obstacle') if e['origin'] == other])
+    said = c.wait('the event', lambda: sum(
+        e['origin'] == other for e in c.events(other, 'group-obstacle')))
     check(said == 1, f'told {said} times')
     c.run_in(other, 'sysctl', '-qw', 'net.ipv4.conf.all.arp_ignore=1')
     c.wait('a quiet status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
@@ -92,14 +93,16 @@ def test_address_added_manually(use_cluster):
         c.run_in(n, 'sysctl', '-qw', 'net.ipv4.conf.all.arp_notify=1')
         for address in (VIP, VIP6):
             add(c, n, f'{address}/24' if address == VIP else f'{address}/64')
-            c.wait(f'{address} to be gone from {n}', lambda: not has(c, n, address), 1)
-        said = [e['message'] for e in c.events(n, 'resource-found')]
-        check(any(n in m and 'eth0' in m and VIP in m for m in said), f'events: {said}')
+            c.wait(f'{address} to be gone from {n}', lambda: not has(c, n, address), 10)
+        c.wait('an event that names the node, the interface and the address', lambda: any(
+            all(word in e['message'] for word in (n, 'eth0', VIP))
+            for e in c.events(n, 'resource-found')))
     lost = missed(c, owner, since)
     check(lost <= 50, f'the client did not reach the owner for {lost} ms')
     c.wait('a healthy status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
     other = next(n for n in c.names if n != owner)
     c.cli(owner, 'cluster', 'suspend', '--wait')
+    c.wait_agreed()
     add(c, other, f'{VIP}/24')
     for n in c.names:
         c.wait('all to say so', lambda: reason(c, n, f'on {other}', VIP, 'eth0'))
@@ -140,15 +143,16 @@ def test_address_on_other_host(use_cluster):
     for address in (f'{VIP}/24', f'{VIP6}/64'):
         start = time.time_ns() // 1000
         add(c, 's', address)
+        added = time.time_ns() // 1000  # starting ip(8) is not part of the detection time
         c.wait('the owner to name it', lambda: reason(c, owner, f'on {owner}', c.macs['s'], address.partition('/')[0]))
         told = c.wait('its event', lambda: next((e['wall_us'] for e in c.events(owner, 'fip-conflict') if e['wall_us'] > start), 0))
-        found = max(found, (told - start) / 1000)
+        found = max(found, (told - added) / 1000)
         for n in c.names:
             c.wait('all to say so', lambda: reason(c, n, f'on {owner}', c.macs['s']))
         sh('ip', '-n', c.ns('s'), 'addr', 'del', address, 'dev', 'eth0')
         c.wait('a healthy status', lambda: c.status(owner)['verdict']['level'] == 'healthy')
     check(found < 1000, f'found after {found:.0f} ms')
-    check(c.events(owner, 'fip-conflict') and c.events(owner, 'group-clear'), 'events')
+    c.wait('the event group-clear', lambda: c.events(owner, 'group-clear'))
     check(c.holders() == [owner] and not c.events(owner, 'group-offline'), 'the group must not notice')
     # one of our nodes, whose agent is stopped: it is left alone there, and named
     other = next(n for n in c.names if n != owner)

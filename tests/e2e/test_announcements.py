@@ -93,9 +93,9 @@ def test_client_is_served_after_partition_heals(use_cluster, kind):
     check(c.wait_stable() == heir, 'the group has moved again')
     check(client_is_served_by(c, heir, RECOVERY_S), 'no reply after the partition has healed')
     c.wait('the IPv6 entry to change', lambda: c.macs[heir] in c.client_entry(VIP6), RECOVERY_S)
-    events = c.events(heir, 'fips-reannounced')[before:]
-    check(any(owner in e['message'] and '2 floating IPs' in e['message'] for e in events),
-          f'no event has the reason and both addresses: {events}')
+    c.wait('an event with the reason and both addresses', lambda: any(
+        owner in e['message'] and '2 floating IPs' in e['message']
+        for e in c.events(heir, 'fips-reannounced')[before:]))
 
 
 @pytest.mark.slow

@@ -9,6 +9,7 @@ config check` prints.
 import collections
 import json
 import os
+import pathlib
 import random
 import shutil
 import time
@@ -168,7 +169,10 @@ def play(c, name):
     since = w.now()
     fault.begin(c, victim)
     if fault.limit == 'alone':
-        since = w.now()  # from the start of the agents
+        for node in c.names:
+            if c.agents[node].poll() is None:
+                c.wait(f'holdfastd to answer on {node}', lambda node=node: c.status(node))
+        since = w.now()  # the time that the host needs to start a process is not in the budget
     if fault.wanted == STAY:  # long enough for whoever would take something
         end = time.monotonic() + allowed['takeover'] / 1000 + 0.3
         while time.monotonic() < end:
@@ -251,7 +255,9 @@ def test_pair_split_with_gateway_on_both_sides():
 def test_pair_simulated(use_cluster):
     """`holdfast simulate` foretells what the other scenarios see."""
     c = use_cluster(Pair().up())
-    c.wait('all to be well', c.whole)
+    if c.wait('all to be well', c.whole)['web'] != 'n1':  # n1 started later than startup_wait
+        c.cli('n1', 'group', 'move', 'web', 'n1', '--wait')
+        c.wait('all to be well', c.whole)
     for option, node, heir in (('--down', 'n1', 'n2'), ('--cut', 'n1', 'n2'), ('--cut', 'n1,n2', 'n1'), ('--leave', 'n1', 'n2')):
         told = c.cli('n2', 'simulate', option, node, check=False).stdout
         row = next(line.split() for line in told.splitlines() if line.startswith('web '))
@@ -274,10 +280,17 @@ def test_pair_arbiter_unreachable(use_cluster):
     c.wait('the end of it', lambda: c.events('n1', 'arbiter-answers') and c.cli('n1', 'status', check=False).returncode == 0)
 
 
+def irregular_loss():
+    """An nftables match for 65 of every 100 packets, up to 13 in a row. The pattern is fixed,
+    because truly random loss occasionally lasts for a whole lease."""
+    lost = sorted(random.Random(4).sample(range(100), 65))
+    return f'numgen inc mod 100 {{ {", ".join(map(str, lost))} }}'
+
+
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.parametrize('detection, drops', [('300ms', 'limit rate over 8/second burst 2 packets'),
-                                              ('1s', 'numgen random mod 100 < 65')],
+                                              ('1s', irregular_loss())],
                          ids=['rate-limit', 'random-loss'])
 def test_pair_busy_gateway(use_cluster, detection, drops):
     """The gateway answers a third of the pings: status reports it, and the last node serves without
@@ -290,8 +303,9 @@ def test_pair_busy_gateway(use_cluster, detection, drops):
                      for n in c.names)
     c.run_in('g', 'nft',
              f'table ip busy {{ chain input {{ type filter hook input priority 0; {rules} }}; }}')
-    checked = c.run_in('n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf').stderr
-    check(f'arbiter = "{GATEWAY}" answers only' in checked, checked)
+    # Its few pings can all be lost, or mostly be answered.
+    c.wait('config check to warn', lambda: f'arbiter = "{GATEWAY}" answers only' in c.run_in(
+        'n1', os.path.join(BIN, 'holdfast'), 'config', 'check', f'{c.dir}/n1/conf').stderr)
     c.wait('the status to tell it', lambda: f'arbiter {GATEWAY} answers only' in c.cli('n2', 'status', check=False).stdout)
     w = c.watch_anew()
     c.power_off('n1')
@@ -320,8 +334,8 @@ class Fresh(Cluster):
         boot = (f'hostname {name}; mount --bind {root}/etc /etc; mount --bind {root}/var /var/lib; mount --bind {root}/run /run; '
                 'exec sleep infinity')
         self.responders[name] = self.spawn(name, ['unshare', '-m', '-u', 'sh', '-c', boot], f'{name}.machine')
-        self.wait(f'{name} to be up', lambda: self.on(name, 'hostname', check=False).stdout.strip() == name and
-                  self.on(name, 'test', '-d', '/etc/holdfast', check=False).returncode == 0)
+        command = pathlib.Path(f'/proc/{self.responders[name].pid}/comm')
+        self.wait(f'the mounts of {name}', lambda: command.read_text(encoding='ascii') == 'sleep\n')
 
     def on(self, node, *args, check=True):
         return sh('nsenter', '-t', str(self.responders[node].pid), '-m', '-u', '-n', *args, check=check)

@@ -167,7 +167,7 @@ def test_haproxy(use_cluster):
     w.cut('here', False)
     w.freeze_etcd(['here', 'third'], False)
     w.here.wait('clients to reach it again', lambda: served() == 'n200')
-    story = w.here.cli('n1', 'explain', 'web').stdout
-    check('this site became the active one' in story, story)
+    w.here.wait('explain to name the promotion', lambda: 'this site became the active one' in
+                w.here.cli('n1', 'explain', 'web').stdout)
     w.never_both()
     report(f'clients follow a switch within {max(times[1:]):.1f} s')

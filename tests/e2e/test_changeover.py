@@ -104,6 +104,7 @@ class Old(Shared):
     def __init__(self):
         super().__init__()
         self.names, self.unit, self.ended = ['n1', 'n2'], {}, False
+        self.kill_when = None  # while this condition holds, systemctl does not return
 
     def unit_folder(self, node):
         return f'{self.dir}/{node}/unit'
@@ -164,6 +165,8 @@ agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/sta
                 elif order == 'stop' and active:
                     self.end(self.unit[node])
                     os.unlink(f'{self.unit_folder(node)}/active')
+                while not self.ended and (moment := self.kill_when) and moment():
+                    time.sleep(0.005)
                 os.unlink(path)
 
     def tail(self):
@@ -190,10 +193,12 @@ agent = {{ key_file = "{self.dir}/key"; state_directory = "{self.dir}/{node}/sta
     def change(self, *options, kill_when=None):
         """What it tells as JSON. With `kill_when` it is killed at that moment, and run again."""
         if kill_when:
+            self.kill_when = kill_when
             process = self.begin('n1', 'changeover', '--yes', *options)
             self.wait('the moment to kill it', kill_when)
             process.kill()
             process.wait()
+            self.kill_when = None
         path = f'{self.dir}/n1.changeover'
         open(path, 'w', encoding='ascii').close()
         code = self.begin('n1', 'changeover', '--yes', '--json', *options).wait(180)

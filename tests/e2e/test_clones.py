@@ -40,7 +40,7 @@ def read(path):
     try:
         with open(path, encoding='ascii') as f:
             return f.read()
-    except FileNotFoundError:
+    except (FileNotFoundError, ProcessLookupError):
         return ''
 
 
@@ -60,7 +60,8 @@ def daemon(c, name='db', extra=''):
 
 
 def running(c, name='db'):
-    return {n: int(read(f'{c.dir}/{name}.pid.{n}')) for n in c.names if lives(read(f'{c.dir}/{name}.pid.{n}'))}
+    pids = {n: read(f'{c.dir}/{name}.pid.{n}') for n in c.names}  # a start removes the file
+    return {n: int(pid) for n, pid in pids.items() if lives(pid)}
 
 
 def promoted(c, name='db'):
@@ -93,11 +94,13 @@ def test_clones(use_cluster):
     first = running(c)
     os.kill(first['n3'], signal.SIGKILL)
     c.wait('it to run again', lambda: running(c).get('n3', first['n3']) != first['n3'])
-    check(c.events('n3', 'instance-failed') and promoted(c) == ['n2'], 'the group stays')
+    c.wait('the event instance-failed', lambda: c.events('n3', 'instance-failed'))
+    check(promoted(c) == ['n2'], 'the group stays')
     # the promoted one: started and promoted again where it was
     os.kill(first['n2'], signal.SIGKILL)
     c.wait('it to be promoted again', lambda: running(c).get('n2', first['n2']) != first['n2'] and promoted(c) == ['n2'])
-    c.wait_group('n3', 'app', current=['n2'])
+    for n in ('n2', 'n3'):
+        c.wait_group(n, 'app', current=['n2'])
     # what cannot be demoted is stopped, and starts as a standby
     c.order('db', 'demote', 'n2')
     before = running(c)
@@ -105,6 +108,7 @@ def test_clones(use_cluster):
     c.wait('a new one to stand by', lambda: running(c).get('n2', before['n2']) != before['n2'])
     check(promoted(c) == ['n1'], promoted(c))
     c.repair('db', 'demote', 'n2')
+    c.wait('both standbys to be recorded', lambda: standby(c, 'n1') == ['n2', 'n3'])
     # a killed agent, whose successor takes over what runs; one that left stops its own
     before = running(c)
     c.kill_agent('n1')

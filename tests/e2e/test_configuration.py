@@ -61,12 +61,6 @@ class Configured(Cluster):
             self.wait_channels()
         return self
 
-    def wait_channels(self):
-        for a in self.names:
-            for b in self.names:
-                self.wait(f'{a} to reach {b}',
-                          lambda: self.cli(a, '-h', b, 'group', 'list', check=False).returncode == 0)
-
     def apply(self, text, node='n1', *args, code=0):
         path = f'{self.dir}/new.conf'
         with open(path, 'w', encoding='utf-8') as f:
@@ -103,6 +97,11 @@ class Configured(Cluster):
 
     def pid(self, node):
         return [e['args'][1] for e in self.events(node, 'agent-started') if e['origin'] == node][-1]
+
+
+def wait_nothing_pending(c):
+    c.wait('all nodes to discard the pending configuration',
+           lambda: all(s['config_pending'] is None for s in map(c.status, c.names)), 10)
 
 
 def with_group(text, name='extra', more=''):
@@ -161,7 +160,7 @@ def test_config_stop_groups(use_cluster):
     out = c.apply(text, code=64)
     check('groups that must be restarted: web' in out and '--stop-groups' in out, out)
     check(c.holders() != [], 'it goes on')
-    check(all(s['config_pending'] is None for s in map(c.status, c.names)), 'it is forgotten everywhere')
+    wait_nothing_pending(c)
     c.cli('n1', 'group', 'move', 'web', 'n3', '--wait')
     c.apply(text, 'n1', '--stop-groups')
     c.settled(1)
@@ -206,7 +205,7 @@ def test_config_restarted(use_cluster):
         with contextlib.suppress(OSError), open(f'/proc/{pid}/cmdline', 'rb') as f:
             if b'holdfast-channel' in f.read():
                 os.kill(pid, signal.SIGKILL)
-    check(c.cli('n1', '-h', 'n3', 'group', 'list', check=False).returncode, 'n3 can be reached')
+    c.wait('n3 to notice it', lambda: c.events('n3', 'channel-ended'))
     c.apply(with_group(c.config_text('n1')))
     c.settled(1)
 
@@ -237,6 +236,7 @@ def test_config_aborted(use_cluster):
     c.make_service()
     c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1)
     use_cluster(c.up())
+    c.wait_group('n2', 'web')
     with open(f'{c.dir}/new.conf', 'w', encoding='utf-8') as f:
         f.write(c.config_text('n1').replace(VIP, '10.90.0.201'))
     c.order('svc', 'slow-stop')
@@ -249,7 +249,7 @@ def test_config_aborted(use_cluster):
     c.repair('svc', 'slow-stop')
     c.wait_group('n1', 'web')
     check(c.wait_owner() and c.running('svc'), 'with its address')
-    check(all(s['config_pending'] is None for s in map(c.status, c.names)), 'it is forgotten everywhere')
+    wait_nothing_pending(c)
 
 
 def stop_for_change(c, at, address):
@@ -276,6 +276,7 @@ def kill_during_apply(c):
         '( {', f'( {{ name = "idle"; accept_split_brain_risk = true; resources = ( {idle} ); }}, {{', 1)
     with c.up():
         c.wait_group('n1', 'idle')
+        c.wait_group('n1', 'web')
         c.cli('n1', 'group', 'stop', 'idle', '--wait')
         c.cli('n1', 'group', 'move', 'web', 'n2', '--wait')
         for end in ('the tool', 'the node'):
@@ -295,16 +296,26 @@ def kill_during_apply(c):
 @pytest.mark.slow
 def test_config_concurrent():
     """Of two that are applied at once one is refused before any group is stopped for it."""
-    with Configured().up() as c, ThreadPoolExecutor(2) as pool:
+    c = Configured()
+    c.make_service()
+    c.groups = c.default_groups().replace('resources = (', f'resources = ( {c.service("svc")},', 1)
+    with c.up(), ThreadPoolExecutor(2) as pool:
+        c.wait_group('n1', 'web')
         for i in range(3):
             wanted = {n: c.config_text('n1').replace(VIP, f'10.90.0.{201 + 2 * i + k}') for k, n in enumerate(('n2', 'n3'))}
             for n, text in wanted.items():
                 with open(f'{c.dir}/new-{n}', 'w', encoding='utf-8') as f:
                     f.write(text)
-            said = list(pool.map(lambda n: c.cli(n, 'config', 'apply', f'{c.dir}/new-{n}', '--stop-groups', check=False), wanted))
+            c.order('svc', 'slow-stop')  # the winner cannot finish before the loser has begun
+            both = [pool.submit(c.cli, n, 'config', 'apply', f'{c.dir}/new-{n}', '--stop-groups',
+                                check=False) for n in wanted]
+            c.wait('one of them to be refused', lambda both=both: any(f.done() for f in both))
+            c.repair('svc', 'slow-stop')
+            said = [f.result() for f in both]
             check(sorted(r.returncode for r in said) == [0, 1], f'one of two: {said}')
             check("another 'config apply' is under way, on node n" in max(said, key=lambda r: r.returncode).stderr, f'{said}')
-            c.wait('the group', lambda: all(g['status'] == 'Online' for g in c.status('n1')['groups']))
+            c.settled(i + 1)
+            c.wait_group('n1', 'web')
 
 
 @pytest.mark.root
@@ -324,7 +335,7 @@ def test_config_bad_node(use_cluster):
     check('is not UTF-8' in c.apply_bytes(b'# caf\xe9\n' + base.encode()), 'latin 1 is refused')
     check('over 1 MiB' in c.apply_bytes(b'#' * (1 << 20) + b'\n' + base.encode()), 'a huge file is refused')
     check(c.hashes() == before, 'something was changed')
-    check(all(s['config_pending'] is None for s in map(c.status, c.names)), 'nothing is left behind')
+    wait_nothing_pending(c)
 
 
 def apply_bytes(self, data):
@@ -361,6 +372,7 @@ def test_config_command_rejected(use_cluster):
         raise Failure('n3 should refuse it')
     except Failure as error:
         check('no interface "extra0"' in str(error) and 'n3' in str(error), str(error))
+    c.wait('n3 to log the command', lambda: asked() > before)
     check(asked() - before == 1, f'asked {asked() - before} times')
 
 
@@ -507,7 +519,8 @@ def test_config_interrupted(use_cluster):
     c.start('n2')
     c.settled(1)
     c.wait_members('n1', c.names)
-    check(not os.path.exists(f'{c.dir}/n2/state/config.pending'), 'what was pending is done')
+    c.wait('n2 to remove the pending configuration',
+           lambda: not os.path.exists(f'{c.dir}/n2/state/config.pending'))
 
 
 @pytest.mark.root

@@ -69,12 +69,12 @@ OWN_RUN = 'mount -t tmpfs tmpfs /run; mkdir /run/lock; mount -t tmpfs -o ro tmpf
 
 
 class Pair(Cluster):
-    def __init__(self):
+    def __init__(self, wait='1s'):
         super().__init__(nodes=3, links=2, witnesses=['n3'], detection=None)
         self.others.append('s')
         self.copiers = {}
         self.groups = f'''( {{ name = "wall"; resources = (
-  {{ type = "connections"; name = "flows"; }},
+  {{ type = "connections"; name = "flows"; wait = "{wait}"; }},
   {{ type = "fip"; name = "inside"; address = "{VIP}/24"; depends = "flows"; }},
   {{ type = "fip"; name = "outside"; address = "{OUTSIDE}/24"; depends = "flows"; }} ); }} );
 monitors = ( {{ type = "script"; name = "copying"; interval = "1s"; nodes = [ "n1", "n2" ]; command = [ "{BIN}/holdfast-connections", "check" ]; }} )'''
@@ -144,7 +144,7 @@ def said_last(c, node, what):
 
 def test_connections(use_cluster):
     """A talk and a download go on while their firewall is cut off, the next one dies, and the first one is back and left again."""
-    c = use_cluster(Pair())
+    c = use_cluster(Pair(wait='10s'))  # a commit takes more than the default 1 s on a busy host
     c.up()
     owner = c.wait_owner()
     w = c.start_watch()
@@ -156,9 +156,11 @@ def test_connections(use_cluster):
     c.wait('the talk to begin', lambda: c.times())
 
     def goes_on(what, since):
-        c.wait(f'the talk to go on after {what}', lambda: talk.poll() is not None or c.times()[-1] > since + 500000)
+        until = max(since + 500000, w.now())
+        c.wait(f'the talk to go on after {what}',
+               lambda: talk.poll() is not None or c.times()[-1] > until)
         check(talk.poll() is None and load.poll() is None, f'{what}: a connection was cut')
-        times = [t for t in c.times() if t > since - 100000]
+        times = [since] + [t for t in c.times() if t > since]
         return f'{max(b - a for a, b in zip(times, times[1:])) / 1000:.0f} ms {what}'
 
     heir, told = other(c, owner), []
@@ -185,6 +187,7 @@ def test_connections(use_cluster):
         check(hashlib.sha256(f.read()).hexdigest() == told_by.read().strip(), 'the download has gaps')
     never_two(w, 0, w.now())
 
+    c.wait_group(owner, 'wall')
     c.copiers[heir].kill()  # without it the service moves all the same, and everybody is told
     c.copiers[heir].wait()
     said = sh('ip', 'netns', 'exec', c.ns(heir), 'sh', '-c', f'{c.own_mounts(heir)} {BIN}/holdfast-connections check', check=False)

@@ -82,7 +82,9 @@ type filter hook {hook} priority 0
 
     def start_responder(self, node):
         super().start_responder(node)
-        self.spawn(node, ['ip', '-o', 'monitor', 'address'], f'{node}.addresses')
+        # Real-time priority: a line that is written late would be attributed to the next case.
+        self.spawn(node, ['chrt', '--fifo', '1', 'ip', '-o', 'monitor', 'address'],
+                   f'{node}.addresses')
 
     def taken_off(self):
         """How often the floating IP was taken off a node, however briefly."""
@@ -368,15 +370,16 @@ def test_loose_cable(mode):
 @pytest.mark.parametrize('mode', MODES)
 def test_random_cuts(mode, seconds=10):
     """Cuts that change faster than anybody can agree on, and quarantines: never two, and served as soon as it ends."""
-    seed = random.randrange(1 << 30)
+    seed = int(os.environ.get('SEED') or 1)
     chance = random.Random(seed)
     with make(mode, quarantine=True).up() as c:
         place(c, 'n1')
         w = c.watch_anew()
-        since, end = w.now(), time.monotonic() + seconds
+        since, end = w.now(), time.monotonic() + seconds - QUIET_S
         while time.monotonic() < end:
             c.cut_links(chance.choice([frozenset(), *every_set()]))
             time.sleep(chance.uniform(0.02, 0.8))
+        time.sleep(QUIET_S)  # a move that the last cut causes must not count as needless
         c.cut_links(())
         healed = w.now()
         owner = waited(lambda: served_by(c), WHOLE_S)

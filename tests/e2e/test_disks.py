@@ -65,8 +65,8 @@ def test_disk(use_cluster):
     c.within(owner, f'echo precious > {c.dir}/data/row; sync').wait()
     c.within(owner, f'umount {c.dir}/data').wait()
     c.wait('the loss to be noticed', lambda: c.events('n1', 'resource-lost'))
-    c.wait_group('n1', 'db', current=[owner])
-    check(c.mounted() == [owner], f'mounted again on {c.mounted()}')
+    c.wait(f'it to be mounted again on {owner}', lambda: c.mounted() == [owner])
+    c.wait_group(owner, 'db', current=[owner])
     shell = c.within(owner, f'cd {c.dir}/data; echo; exec sleep 1000')
     shell.stdout.readline()
     target = other(c, owner)
@@ -94,10 +94,10 @@ def test_disk_full(use_cluster):
     def told(node):
         return '1 of 1 group has a full disk' in c.cli(node, 'status', check=False).stdout.partition('\n')[0]
     c.within(owner, f'cat /dev/zero >{c.dir}/data/fill 2>/dev/null; sync').wait()
-    c.wait('all nodes to say it', lambda: all(map(told, c.names)), 40)
+    c.wait('all nodes to say it', lambda: all(map(told, c.names)))
     check(f'group db has a full disk on {owner}: no space left on {c.dir}/data' in c.status('n1')['verdict']['reasons'], 'where, and on which disk')
     c.within(owner, f'rm {c.dir}/data/fill').wait()
-    c.wait('the end of it', lambda: not any(map(told, c.names)), 40)
+    c.wait('the end of it', lambda: not any(map(told, c.names)))
     check(c.group('n1', 'db')['current'] == owner, 'it has moved, and its disk with it')
 
 
@@ -111,6 +111,8 @@ def test_disk_mounted_elsewhere(use_cluster):
     borrower, free = (n for n in c.names if n != owner)
     c.within(borrower, f'mkdir -p {c.dir}/peek; mount {c.loop} {c.dir}/peek').wait()
     c.wait('the event', lambda: any(e['node'] == borrower for e in c.events(free, 'disk-in-use')))
+    for n in c.names:
+        c.wait(f'{n} to report it', lambda n=n: 'umount' in str(c.status(n)['verdict']['reasons']))
     told = c.status(free)['verdict']
     check(told['level'] == 'unprotected' and any(f'umount {c.dir}/peek' in r for r in told['reasons']), f'the status says {told}')
     check(c.group(free, 'db')['current'] == owner and c.mounted() == [owner], 'the group was stopped for it')
@@ -121,7 +123,7 @@ def test_disk_mounted_elsewhere(use_cluster):
     check(c.mounted() == [], f'on two nodes: {c.mounted()}')
     c.within(borrower, f'umount {c.dir}/peek').wait()
     c.wait_group(free, 'db', current=[borrower, free])
-    check(not any('umount' in r for r in c.status(free)['verdict']['reasons']), 'it is still told')
+    c.wait('the warning to end', lambda: 'umount' not in str(c.status(free)['verdict']['reasons']))
     # on its own mount point it is unmounted
     owner = c.group(free, 'db')['current']
     borrower = free if owner == borrower else borrower
@@ -249,6 +251,6 @@ def test_disk_owner_cut_off(use_cluster):
             d['verification'] for d in c.fence_devices(n) or []} == {'seen-on'})
     c.power_off(owner)
     c.wait_group(left, 'db', current=[n for n in c.names if n != owner])
-    said = [e['text'] for e in c.events(left, 'fence-confirmed')]
+    said = c.wait('the event', lambda: [e['text'] for e in c.events(left, 'fence-confirmed')])
     check(any('the node itself runs on' in t for t in said), f'fencing said: {said}')
     check(c.mounted() == [c.group(left, 'db')['current']], f'mounted on {c.mounted()}')

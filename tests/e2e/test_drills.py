@@ -118,7 +118,7 @@ def test_drill_calendar(use_cluster):
     well()
     home, moves = c.group('n1', 'app')['current'], len(c.told('sapp'))
     check(calendar(c, *c.names) == [0, 0, 0], 'a drill must succeed')
-    check(c.group('n1', 'app')['current'] == home, 'it must be back')
+    c.wait_group('n1', 'app', current=[home])
     check([what for _, what in c.told('sapp')[moves:]] == ['stop', 'start'] * 2, f'{c.told("sapp")[moves:]}')
     check(not os.path.exists(f'{c.dir}/told'), 'nothing was to be told')
     with open(f'{c.dir}/drills/app', encoding='ascii') as f:

@@ -40,14 +40,25 @@ class Clocked(Configured):
         return json.loads(self.cli(node, 'explain', *args, '--json').stdout)
 
 
+NEEDED = ['node-silent', 'proof', 'group-placed', 'group-starting', 'group-online']
+
+
+def complete_timeline(c, node, owner, heir):
+    """Waits until the events that other nodes recorded for this failover have reached `node`."""
+    def complete():
+        told = c.explain(node, 'web')
+        names = {step['event']['name'] for step in told['steps']}
+        return f'from {owner} to {heir}' in told['title'] and names >= set(NEEDED) and told
+    return c.wait(f'{node} to have all of {NEEDED}', complete)
+
+
 def in_order(told, owner, heir):
     """The story of a node that lost its power: what must come in it, in this order, and nothing of another one."""
     title, steps = told['title'], told['steps']
     check(title.startswith(f'group web failed over from {owner} to {heir} in '), title)
     names = [s['event']['name'] for s in steps]
-    needed = ['node-silent', 'proof', 'group-placed', 'group-starting', 'group-online']
-    at = [names.index(n) for n in needed]
-    check(at == sorted(at), f'{needed} are in the order {names}')
+    at = [names.index(n) for n in NEEDED]
+    check(at == sorted(at), f'{NEEDED} are in the order {names}')
     check(names.count('group-online') == 1 and names.count('group-placed') == 1, f'more than one story: {names}')
     check(steps[-1]['at_ms'] < 30000, f'it took {steps[-1]["at_ms"]} ms')
     for n in {s['origin'] for s in steps}:
@@ -69,7 +80,7 @@ def test_timeline_order(use_cluster):
     c.power_off(first)
     second = c.wait_owner([n for n in c.names if n != first])
     c.wait_group(second, 'web')
-    in_order(c.explain(second, 'web'), first, second)
+    in_order(complete_timeline(c, second, first, second), first, second)
     c.boot(first)
     c.wait_stable()
     c.wait_channels()
@@ -83,8 +94,7 @@ def test_timeline_order(use_cluster):
     c.boot(second)
     c.wait_stable()
     for n in c.names:
-        c.wait(f'{n} to know of it', lambda n=n: f'from {second} to {third}' in c.explain(n, 'web')['title'])
-        in_order(c.explain(n, 'web'), second, third)
+        in_order(complete_timeline(c, n, second, third), second, third)
         placed = [e for e in c.events(n, 'group-placed') if e['group'] == 'web']
         check({e['node'] for e in placed} >= {second, third}, f'{n} tells of other groups: {placed}')
     c.apply(base, 'n1', '--stop-groups')

@@ -40,9 +40,9 @@ def cable(c, node, state):
 
 def blink(c, owner):
     """For a moment that moves nothing."""
-    cable(c, owner, 'down')
-    time.sleep(BLINK)
-    cable(c, owner, 'up')
+    port = f'ip -n {c.ns("sw")} link set p{owner}-0'
+    # At normal priority, a scheduling delay could stretch the interruption beyond link_timeout.
+    sh('chrt', '--fifo', '1', 'sh', '-ec', f'{port} down; sleep {BLINK}; {port} up')
 
 
 def forward(c, node, state):
@@ -267,6 +267,7 @@ def test_unknown_is_not_online(use_cluster):
     for i in (1, 2, 3):
         c.wait_group('n3', f'g{i}', current=[f'n{i}'])
     c.cli('n3', 'server', 'stop', 'n1', '--yes', '--wait')
+    c.wait_group('n3', 'g1', current=['n2', 'n3'])
     code, line = first_line(c, 'n3')
     check(code == 3 and 'all groups are online' in line, f'after a planned stop: exit {code}, {line}')
     on = {g['name']: g['current'] for g in c.status('n3')['groups']}

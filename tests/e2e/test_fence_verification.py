@@ -167,4 +167,4 @@ def test_swapped_outlets_and_cold_start(use_cluster):
         c.come_up_now(n)
     c.wait_owner(['n1', 'n3'])
     check('power 0' in c.bmc['n2'].orders(), 'n2 was not fenced by its second level')
-    check(len(c.offs('n3')) == 1, f'the failed level was used again: {c.power_log("n3")}')
+    check(len(c.power_cuts('n3')) == 1, f'the failed level was used again: {c.power_log("n3")}')

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Nodes that fence each other, by BMCs and a power strip of their own network (power.py). What is asserted of each takeover:
 the former owner was off before the heir answered anybody, and two nodes never answered at once."""
+import contextlib
+import itertools
 import os
 import random
 import signal
@@ -102,7 +104,7 @@ def race_once(c):
     c.cut_interconnect(up=True)
     ready(c)
     now = w.now()
-    offs = {n: [t for t in c.offs(n) if t > since] for n in c.names}
+    offs = {n: [t for t in c.power_cuts(n) if t > since] for n in c.names}
     return {'owner': owner, 'outage': w.outage_ms(since, now), 'off': (min(min(o) for o in offs.values() if o) - since) / 1000,
             'survived': not offs[owner] and len(offs[loser]) == 1, 'mutual': all(offs.values()), 'both': w.both_ms(since, now),
             'owns': c.holders() == [owner]}
@@ -112,7 +114,8 @@ def race_once(c):
 @pytest.mark.slow
 def test_fence_race():
     """Two nodes and fencing only: exactly one survives, and owns the group."""
-    with Powered(fencing='priority_delay = "2s";').up() as c:
+    # The owner does not wait. Its fence agent must finish within the delay of the other node.
+    with Powered(fencing=f'priority_delay = "{2 if BENCH else 30}s";').up() as c:
         ready(c)
         rows = []
         watched(c)
@@ -173,7 +176,7 @@ def test_owner_dies(use_cluster):
     come_back(c, owner, heir, since)
     check(drbd.wait(60) == 7, f'DRBD is told {drbd.returncode}')
     orders = c.bmc[owner].orders()  # one that was not answered in time is repeated
-    check(orders[-1] == 'power 1' and set(orders[:-1]) == {'power 0'}, f'{orders}')
+    check([order for order, _ in itertools.groupby(orders)] == ['power 0', 'power 1'], f'{orders}')
     check(not c.offs(heir), 'and nobody else was fenced')
     report(f'outage {outage:.0f} ms, joined again')
 
@@ -222,7 +225,8 @@ def test_owner_frozen(use_cluster):
         owner, since = c.holders()[0], w.now()
         if whole:
             for pid in sh('ip', 'netns', 'pids', c.ns(owner)).stdout.split():
-                os.kill(int(pid), signal.SIGSTOP)
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(int(pid), signal.SIGSTOP)
         else:
             c.freeze(owner)
         heir, outage = taken_over(c, owner, since)
@@ -296,14 +300,14 @@ def test_all_fails(use_cluster):
     check('failed' in r.stdout or 'fenc' in r.stdout, f'status: {r.stdout}')
     r = c.cli(heir, 'explain', 'web', check=False)
     check('fenc' in r.stdout and owner in r.stdout, f'explain: {r.stdout}')
-    check([e for e in c.events(heir) if e['name'] == 'fence-exhausted'], 'no event tells that every level has failed')
+    c.wait('the event fence-exhausted', lambda: c.events(heir, 'fence-exhausted'))
     r = c.cli(heir, 'fence', 'confirm', owner, check=False)
     check(r.returncode != 0 and not c.has_address(heir), f'without the long option: {r}')
     since = c.watch.now()
     c.cli(heir, 'fence', 'confirm', owner, '--i-checked-that-it-is-off')
     c.wait_owner([heir])
     took = (c.watch.now() - since) / 1000
-    check([e for e in c.events(heir) if e['name'] == 'fence-by-person'], 'a person\'s word is an event')
+    c.wait('the event fence-by-person', lambda: c.events(heir, 'fence-by-person'))
     c.wait('the heir to answer', lambda: first_reply(c, heir, since))
     report(f'nothing for a while, then {took:.0f} ms after a person\'s word')
 
@@ -313,16 +317,17 @@ def test_all_fails(use_cluster):
 def test_lying_device(use_cluster):
     """A BMC that says ok while its server stays on: no takeover by it. Once it is honest again it is tried again."""
     c = Powered(fencing='retries = 0; retry_wait = "1s";')
-    for n in c.names:
-        c.devices[f'bmc-{n}'] = c.ipmi(n, timeout='3s', more=QUICK)
+    for n in c.names:  # only the wait for "off" is short: this BMC answers, if slowly under load
+        c.devices[f'bmc-{n}'] = c.ipmi(
+            n, timeout='20s', more='power_timeout = "2"; workaround_flags = "opensesspriv";')
     use_cluster(c.up())
     owner = ready(c)
     w = watched(c)
     c.bmc[owner].behave('lie')
     since = w.now()
     c.crash(owner)
+    c.wait('a power-off command', lambda: 'power 0' in c.bmc[owner].orders())
     failed_order(c, other(c, owner), owner)
-    check('power 0' in c.bmc[owner].orders(), 'it was never ordered')
     not_taken_over(c, owner, 1)
     c.bmc[owner].behave('honest')
     heir, outage = taken_over(c, owner, since)

@@ -65,7 +65,8 @@ class Services(Cluster):
         for n in self.names:
             self.wait_members(n, self.names)
         for g in groups:
-            self.wait_group('n1', g)
+            for n in self.names:
+                self.wait_group(n, g)
         return self
 
     def cli(self, node, *args, check=True):
@@ -169,12 +170,16 @@ def two_at_once(c):
     c.wait_group('n1', 'three', current=['n1'])
     c.order('base', 'slow-stop')
     orders = {'n2': 'n3', 'n3': 'n2'}  # told at -> moves to
+
+    def answers(node):
+        return sum(e['origin'] == node for e in c.events(node, 'request-answered'))
+    earlier = {n: answers(n) for n in orders}
     both = {n: subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(n), 'group', 'move', 'three', to,
                                  '--wait', '--timeout', '60'], stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
             for n, to in orders.items()}
     c.wait('the stop', lambda: c.told('base')[-1] == ('n1', 'stop'))
     c.wait('both orders to be taken in', lambda: all(
-        p.poll() is not None or c.events(n, 'request-answered') for n, p in both.items()))
+        p.poll() is not None or answers(n) > earlier[n] for n, p in both.items()))
     c.repair('base', 'slow-stop')
     ends = {n: (p.communicate(timeout=60), p.returncode) for n, p in both.items()}
     c.wait_group('n1', 'three', current=['n2', 'n3'])
@@ -215,8 +220,8 @@ def test_failures(use_cluster):
     """Limit of failovers, a start that hangs, final actions by the stand-in, a stop that fails or hangs."""
     def make(c):
         return [group('bad', [c.service('sbad')], extra='failover_limit = 1;'),
-                group('slow', [c.service('sslow', timeout='500ms')]),
-                group('app', [c.service('sapp', extra='stop_retries = 1;', timeout='500ms')]),
+                group('slow', [c.service('sslow', start_timeout='4s')]),
+                group('app', [c.service('sapp', extra='stop_retries = 1;', stop_timeout='2s')]),
                 group('fin', [c.service('sfin', extra='failovers = 0; on_start_failure = "reboot";')], extra='autostart = false;')]
 
     def monitors(c):
@@ -264,8 +269,10 @@ def hopeless_stop(c):
     r = c.cli('n1', 'group', 'move', 'app', '--wait', '--timeout', '30', check=False)
     check(r.returncode == 1 and 'app did not stop' in r.stderr, f'a move that fails must be told: {r}')
     check([v for _, v in c.told('sapp')].count('stop') >= 2, 'it is tried twice')
-    s = next(r for r in c.status('n1')['resources'] if r['name'] == 'sapp')
-    check(s['status'] == 'Offline Failure' and c.running('sapp') == [at], s['status'])
+    c.wait('the failed stop to be shown', lambda: any(
+        (r['name'], r['status']) == ('sapp', 'Offline Failure')
+        for r in c.status('n1')['resources']))
+    check(c.running('sapp') == [at], f'it runs on {c.running("sapp")}')
     check([e for e in c.told('sapp') if e[1] == 'start'] == starts, 'started elsewhere although it may run')
     c.repair('sapp', 'hang-stop')
     c.cli('n1', 'group', 'move', 'app', other(c, at))
@@ -374,7 +381,7 @@ def test_watched_agents(use_cluster):
     at = c.group('n1', 'web')['current']
     for n in range(2):
         c.wait('it to be started', lambda: os.path.exists(f'{c.dir}/dummy.state'))
-        c.wait_group('n1', 'web', current=[at])  # in place first
+        c.wait_group(at, 'web', current=[at])  # in place first
         c.wait('its own check', lambda: c.status(at)['resources'][0]['found_us'] is not None)
         os.unlink(f'{c.dir}/dummy.state')
         c.wait('its loss to be found', lambda n=n: len(c.events(at, 'resource-lost')) > n)
@@ -424,7 +431,7 @@ def test_maintenance(use_cluster):
     c = use_cluster(Services(make))
     c.up().ready('g1', 'g2')
     at = [c.group('n1', f'g{i}')['current'] for i in '12']
-    c.cli('n1', 'cluster', 'suspend')
+    c.cli('n1', 'cluster', 'suspend', '--wait')
     for i, n in zip('12', at):
         os.unlink(f'{c.dir}/d{i}.state')
         c.wait('it to be missed', lambda i=i, n=n: any(
@@ -484,7 +491,8 @@ def test_recovery(use_cluster):
         notes = f.read().split()
     # counted per server: three of them, and nowhere to go from the last
     check(notes == ['restart', 'failover'] * 2 + ['restart', 'final'], f'programs {notes}')
-    check(not c.events('n1', 'power-action') and c.events('n1', 'final-impossible'), 'a fencing device out of nothing')
+    c.wait('the event final-impossible', lambda: c.events('n1', 'final-impossible'))
+    check(not c.events('n1', 'power-action'), 'a fencing device out of nothing')
     c.check_single()
     report(f'{at}: restart in place, then {heir}, then stopped; programs {" ".join(notes)}')
 
@@ -554,6 +562,7 @@ def test_many_monitors(count=512):
         with Services(lambda c: [group('app', [c.service('sapp')])], monitors=load) as c:
             c.up(start=False)
             listener = c.spawn('n1', [sys.executable, '-c', LISTENER], 'listener')
+            c.wait('the listener', lambda c=c: ':2345 ' in c.run_in('n1', 'ss', '-Hltn').stdout)
             for n in c.names:
                 c.start(n)
             c.ready('app')
@@ -609,11 +618,12 @@ def test_predictions(use_cluster):
     c.cli('n2', 'monitor', 'fail', 'watch', '--server', 'n1')
     come_true(c, 'n2', said)
     c.cli('n2', 'monitor', 'unfail', 'watch', '--server', 'n1')
+    c.wait_monitor('n1', 'watch', 'Normal')
     said = simulated(c, 'n3', '--down', 'n2')
     c.power_off('n2')
     come_true(c, 'n3', said)
     c.boot('n2')
-    c.wait_members('n3', c.names)
+    c.ready()
     said = simulated(c, 'n2', '--leave', 'n1')
     c.cli('n2', 'server', 'stop', 'n1', '--yes', '--wait')
     come_true(c, 'n2', said)
@@ -632,6 +642,7 @@ def test_predictions(use_cluster):
 
 
 def simulated(c, node, *fault):
+    c.wait_agreed()
     answer = json.loads(c.cli(node, 'simulate', *fault, '--json').stdout)
     for g in answer['groups']:
         now = c.group(node, g['name'])['current']
@@ -649,6 +660,7 @@ def come_true(c, node, said):
 
 
 def drill(c, name, way):
+    c.wait_agreed()
     at = c.group('n2', name)['current']
     node = next(n for n in c.names if n != at)
     c.wait_monitor(node, 'watch', 'Normal')
@@ -743,6 +755,7 @@ def test_remote(use_cluster):
     c = use_cluster(Services(lambda c: [group('app', [c.service('sapp')])], agent='operate_group = "daemon"; view_group = "nogroup";'))
     os.chmod(c.dir, 0o755)
     c.up().ready('app')
+    c.wait_channels()
     for n in c.names:
         for at in c.names:
             told = json.loads(c.cli(at, '--host', n, 'status', '--json').stdout)

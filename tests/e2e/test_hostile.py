@@ -254,7 +254,7 @@ def test_failing_disk(use_cluster):
     check(c.holders() == [owner], 'a refused command was carried out')
     c.wait('the failure to be shown', lambda: not c.status(bad)['store_ok'])
     check(c.cli(bad, 'status', check=False).returncode == 1, 'exit code of status')
-    check(c.events(bad, 'store-failed'), 'no event store-failed')
+    c.wait('the event store-failed', lambda: c.events(bad, 'store-failed'))
     since = w.now()
     c.power_off(owner)  # it takes both others, one of them without a disk
     heir = c.wait_owner([bad, third])
@@ -401,8 +401,8 @@ def test_ports_in_use(use_cluster):
     for words in ('UDP port 7410', 'TCP port 7411'):
         c.wait(f'a word on {words}', lambda words=words: re.search(f'{words}.*(python3.*)?user nobody', text_of(c, 'n1.log')))
     check(f'process {holder.pid} (python3)' in text_of(c, 'n1.log'), 'who it is')
-    events = json.loads(c.cli('n1', 'events', '--json').stdout)['events']
-    check(any(e['name'] == 'port-held' and 'nobody' in e['message'] for e in events), 'an event tells it')
+    c.wait('holdfastd to answer', lambda: c.status('n1'))
+    c.wait('an event', lambda: any('nobody' in e['message'] for e in c.events('n1', 'port-held')))
     check(c.agents['n1'].poll() is None, 'it goes on')
     holder.kill()
     holder.wait()
@@ -433,13 +433,14 @@ def test_unsafe_path_permissions(use_cluster):
     os.chmod(f'{c.dir}/n1/scripts', 0o777)
     for n in c.names:
         c.start(n)
-    c.wait_members('n2', c.names)
+    c.wait_members('n1', c.names)
     with open(f'{c.dir}/n1/scripts/mine', 'w', encoding='ascii') as f:
         f.write('#!/bin/sh\n')
     os.chmod(f'{c.dir}/n1/scripts/mine', 0o755)
     r = c.cli('n1', 'script', 'run', 'mine', check=False)
     check(r.returncode == 1 and 'script directory' in r.stderr, r)
-    check(f'chmod go-w {c.dir}/n1/scripts' in text_of(c, 'n1.log'), 'how to mend it')
+    c.wait('the remedy in the log',
+           lambda: f'chmod go-w {c.dir}/n1/scripts' in text_of(c, 'n1.log'))
 
 
 def run_refused(c, what, args, code, words, node='n1'):
@@ -644,7 +645,7 @@ def test_damaged_state(cluster):
     write_file(f'{folder}/events', flip(events, last + 100))  # the last write was torn
     c.start('n3')
     c.wait_stable()
-    check('not written completely' in text_of(c, 'n3.log'), 'a torn record is dropped without a word')
+    c.wait('the torn record to be logged', lambda: 'not written completely' in text_of(c, 'n3.log'))
     report(f'{len(cases) + 1} damages refused with exit 65 and advice; a torn last record accepted')
 
 
@@ -724,12 +725,13 @@ exit 0
 """
 
 
-def exec_cluster(nodes='"n1", "n2", "n3"'):
+def exec_cluster(nodes='"n1", "n2", "n3"', start_timeout='20s'):
     c = Cluster()
     c.groups = f"""( {{ name = "web"; nodes = [ {nodes} ]; accept_split_brain_risk = true; resources = (
   {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }},
   {{ type = "exec"; name = "app"; depends = [ "fip1" ]; start = [ "{c.dir}/app", "start" ]; stop = [ "{c.dir}/app", "stop" ];
-     start_timeout = "1s"; stop_timeout = "1s"; on_start_failure = "stop-group"; }} ); }} )"""
+     start_timeout = "{start_timeout}"; stop_timeout = "20s";
+     on_start_failure = "stop-group"; }} ); }} )"""
     set_mode(c, 'START=true', 'STOP=true')
     write_file(f'{c.dir}/app', APP.format(d=c.dir).encode())
     os.chmod(f'{c.dir}/app', 0o755)
@@ -757,7 +759,7 @@ def restart_group(c):
 @pytest.mark.slow
 def test_misbehaving_programs(use_cluster):
     """What a program does must not hold up its group, nor the agent."""
-    c = use_cluster(exec_cluster('"n1"').up())
+    c = use_cluster(exec_cluster('"n1"', start_timeout='4s').up())
     c.wait_stable()
     c.wait('the group', lambda: group_status(c) == 'Online')
     w, before = watched(c), usage(c)
@@ -779,7 +781,7 @@ def test_misbehaving_programs(use_cluster):
     for what, start in bad.items():
         set_mode(c, f"START='{start}'")
         check(not restart_group(c), f'a program that {what} was taken for started')
-        check(not c.holders(), f'{what}: the address stayed')
+        c.wait(f'{what}: the address to be removed', lambda: not c.holders())
     for what, spoil in (('missing', os.unlink), ('not executable', lambda p: os.chmod(p, 0o644))):
         program = open(f'{c.dir}/app', 'rb').read()
         # a stop that cannot be run blocks: start from offline

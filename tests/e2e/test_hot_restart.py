@@ -135,7 +135,7 @@ def test_killed_in_a_start(use_cluster):
   resources = ( {{ type = "fip"; name = "fip1"; address = "{VIP}/24"; check = "100ms"; }}, {c.service("app", depends="fip1")} ); }} )'''
     use_cluster(c.up())
     owner, _ = ready(c)
-    c.wait('the program to run', lambda: c.running('app') == [owner])
+    c.wait_group(owner, 'web', current=[owner])
     heir = other(c, owner)
     slow = f'{c.dir}/app.bad-slow-start'
     open(slow, 'w', encoding='ascii').close()
@@ -171,7 +171,7 @@ def test_killed_with_ocf(use_cluster):
     os.unlink(state)
     c.start(owner)
     c.wait('it to run again', lambda: os.path.exists(state))
-    check(c.events(owner, 'resource-lost'), 'nobody says that it was lost')
+    c.wait('the event resource-lost', lambda: c.events(owner, 'resource-lost'))
     check(c.holders() == [owner], 'the group moved')
 
 
