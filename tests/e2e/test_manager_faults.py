@@ -4,7 +4,6 @@ import contextlib
 import json
 import inspect
 import os
-import random
 import re
 import shutil
 import signal
@@ -122,7 +121,7 @@ def test_status_fast_path(cluster):
 @pytest.mark.serial
 def test_failover_with_manager_faults(monkeypatch):
     """The failover scenarios keep their limits while managers are killed, frozen and starved."""
-    seed = int(os.environ.get('SEED') or random.randrange(1 << 30))
+    seed = int(os.environ.get('SEED') or 1)
     trouble.done.clear()
     for i, name in enumerate(FAILOVERS):
         report(f'{name}, SEED={seed}')

@@ -21,7 +21,7 @@ class Site(Volumes):
     MORE = ''  # of the section site
 
     def __init__(self, **kw):
-        super().__init__(more=f'site = {{ address = "10.{self.NET}.0.1"; start_wait = "10s"; {self.MORE}}};', agent='realtime = false;', groups='( )', **kw)
+        super().__init__(more=f'site = {{ address = "10.{self.NET}.0.1"; start_wait = "10s"; {self.MORE}}};', groups='( )', **kw)
 
     def config_text(self, node):
         return super().config_text(node).replace('name = "e2e"', f'name = "{self.NAME}"')

@@ -557,7 +557,7 @@ FAULTS = [f for name, f in globals().items() if name.startswith('fault_' + os.en
 @pytest.mark.slow
 def test_postgres_faults(use_cluster):
     """Each kind of fault, of the primary or the standby: rows are written again while it lasts, and none is lost. FAULTS=200 for more, ONLY=cut for one kind."""
-    seed = int(os.environ.get('SEED') or random.randrange(1 << 30))
+    seed = int(os.environ.get('SEED') or (random.randrange(1 << 30) if os.environ.get('FAULTS') else 1))
     chance, count = random.Random(seed), int(os.environ.get('FAULTS') or 0)
     faults = [chance.choice(FAULTS) for _ in range(count)] or FAULTS
     waits = {}

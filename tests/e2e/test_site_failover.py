@@ -42,7 +42,7 @@ class Site(Cluster):
         urls = ', '.join(f'"{scheme}://10.{net}.0.241:2379"' for net in NETS.values())
         hosts = f'"{stem}1", "{stem}2"'
         super().__init__(
-            nodes=2, extra=f'arbiter = "10.{self.NET}.0.254"; stall_timeout = "1s";', agent='realtime = false;',
+            nodes=2, extra=f'arbiter = "10.{self.NET}.0.254"; stall_timeout = "1s";',
             more=f'''site = {{ address = "10.{self.NET}.0.1"; etcd = [ {urls} ]; {'' if 'lease = ' in more else 'lease = "3s"; '}{more} }};''',
             groups=f'''( {{ name = "web"; site = "active"; nodes = [ {hosts} ];
   resources = ( {{ type = "fip"; name = "ip"; address = "{self.vip}/24"; check = "100ms"; }} ); }} )''')

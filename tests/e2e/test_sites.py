@@ -26,8 +26,8 @@ class Sites:
     """Cluster `here` with three nodes, cluster `there` with one."""
 
     def __enter__(self):
-        self.here = Cluster(more='site = { address = "10.90.0.1"; };', agent='realtime = false;')
-        self.there = Osaka(nodes=1, more='site = { address = "10.94.0.1"; };', agent='realtime = false;',
+        self.here = Cluster(more='site = { address = "10.90.0.1"; };')
+        self.there = Osaka(nodes=1, more='site = { address = "10.94.0.1"; };',
                            groups='( )')
         for c in (self.here, self.there):
             c.up()
