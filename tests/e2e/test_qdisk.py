@@ -91,6 +91,7 @@ class Fenced(WithDisk, Powered):
 
 class Halves(WithDisk, Watched):
     DISK_TIMEOUT = TIMEOUT
+    STARTUP_WAIT = '1s'  # some tests start one node alone
 
     def __init__(self):
         self.loops = {}

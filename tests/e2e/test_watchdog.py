@@ -55,11 +55,13 @@ class Device:
 class Watched(Cluster):
     """Three nodes, each with a watchdog; the hosts may have the group, of one program."""
 
+    STARTUP_WAIT = '60s'  # so that the group starts on n1 even if n1 starts late
+
     def __init__(self, options=(), hosts=('n1', 'n2'), loss='stop-groups', seconds=1, **kw):
         super().__init__(detection='200ms', **kw)
         self.seconds = seconds  # 1: the shortest there is
-        self.extra = (f'timeout = "150ms"; lease = "1100ms"; lease_margin = "{2002 * seconds}ms"; startup_wait = "60s"; '
-                      f'kernel_support = "off"; on_quorum_loss = "{loss}";')
+        self.extra = (f'timeout = "150ms"; lease = "1100ms"; lease_margin = "{2002 * seconds}ms"; '
+                      f'startup_wait = "{self.STARTUP_WAIT}"; kernel_support = "off"; on_quorum_loss = "{loss}";')
         self.make_service()
         names = ', '.join(f'"{n}"' for n in hosts)
         self.groups = f'( {{ name = "g"; nodes = [ {names} ]; resources = ( {self.service("svc")} ); }} )'
