@@ -48,11 +48,18 @@ static bool has(const char *name, const char *file)
 
 /* ---- down ---- */
 
-static int add(struct reserve_disks *disks, const char *name)
+bool disks_have(const struct reserve_disks *disks, const char *name)
 {
 	for (size_t i = 0; i < disks->n; i++)
 		if (strcmp(disks->name[i], name) == 0)
-			return 0;
+			return true;
+	return false;
+}
+
+int disks_add(struct reserve_disks *disks, const char *name)
+{
+	if (disks_have(disks, name))
+		return 0;
 	if (disks->n == RESERVE_DISKS_MAX || strlen(name) >= RESERVE_NAME_SIZE)
 		return -E2BIG;
 	(void)snprintf(disks->name[disks->n++], RESERVE_NAME_SIZE, "%s", name);
@@ -112,7 +119,7 @@ static int descend(const char *name, void *userdata)
 	if (has(name, "partition"))
 		return descend_to_whole(name, above);
 	r = disk_is_multipath(name) ? 0 : for_all(name, "slaves", descend, &here);
-	return r < 0 || here.any ? r : add(above->disks, name);
+	return r < 0 || here.any ? r : disks_add(above->disks, name);
 }
 
 int reserve_add_disks(struct reserve_disks *disks, const char *device,
@@ -148,9 +155,10 @@ const char *disks_find_same(const struct reserve_disks *a, const struct reserve_
 /* ---- volume groups ---- */
 
 /* "/dev/GROUP/NAME", or "/dev/mapper/GROUP-NAME" with "--" for each "-" of a name. */
-static void find_group(const char *volume, char *ret, size_t size)
+void lvm_group_of(const char *volume, char ret[static LVM_GROUP_SIZE])
 {
 	static const char mapper[] = "/dev/mapper/";
+	const size_t size = LVM_GROUP_SIZE;
 	size_t n = 0;
 
 	if (strncmp(volume, mapper, sizeof mapper - 1) != 0) {
@@ -166,28 +174,50 @@ static void find_group(const char *volume, char *ret, size_t size)
 	ret[n] = '\0';
 }
 
-int reserve_add_group(struct reserve_disks *disks, const char *volume,
-		      char why[static RESERVE_WHY_SIZE])
+const char *lvm_settings(void)
 {
-	char group[128], filter[LVM_FILTER_SIZE], found[4096], *rest = found, *device;
-	const char *argv[] = {"vgs", "--noheadings", "-o",   "pv_name",
-			      group, "--config",     filter, NULL};
+	static const char no_hints[] = " devices/hints=\"none\"";
+	static char settings[LVM_FILTER_SIZE + sizeof no_hints];
+
+	if (!*settings) {
+		lvm_filter(LVM_HIDE_OURS, settings);
+		memcpy(settings + strlen(settings), no_hints, sizeof no_hints);
+	}
+	return settings;
+}
+
+int lvm_add_group_within(struct reserve_disks *disks, const char *volume, uint64_t limit_us,
+			 char why[static RESERVE_WHY_SIZE])
+{
+	char group[LVM_GROUP_SIZE], found[4096], *rest = found, *device;
+	const char *argv[] = {"vgs", "--noheadings", "-o",	     "pv_name",
+			      group, "--config",     lvm_settings(), NULL};
+	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv,
+					     .limit_us = limit_us};
 	struct proc_output output = {.errors_apart = true, .data = found, .size = sizeof found - 1};
 	int r;
 
-	find_group(volume, group, sizeof group);
-	lvm_filter(LVM_HIDE_OURS, filter); /* a replicated volume cannot be reserved */
-	r = proc_run(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv}, &output);
+	lvm_group_of(volume, group);
+	r = proc_run(&program, &output);
 	found[output.n] = '\0';
 	if (r != 0)
 		return say_why(why, RESERVE_WHY_SIZE, -EIO, "cannot find the volume group %.48s",
 			       group);
 	while ((device = strsep(&rest, " \t\n"))) {
+		if (*device && *device != '/') /* "[unknown]" */
+			return say_why(why, RESERVE_WHY_SIZE, -ENODEV,
+				       "a disk of volume group %.48s is missing", group);
 		r = *device ? reserve_add_disks(disks, device, why) : 0;
 		if (r < 0)
 			return r;
 	}
 	return 0;
+}
+
+int reserve_add_group(struct reserve_disks *disks, const char *volume,
+		      char why[static RESERVE_WHY_SIZE])
+{
+	return lvm_add_group_within(disks, volume, 0, why);
 }
 
 /* ---- up ---- */

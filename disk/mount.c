@@ -2,7 +2,11 @@
 #include "disk/mount.h"
 
 #include "disk/below.h"
-#include "include/lvm.h"
+#include "disk/logical_volume.h"
+#include "disk/refresh.h"
+#include "disk/reserved_set.h"
+#include "disk/scsi.h"
+#include "disk/sysfs.h"
 #include "util/cleanup.h"
 #include "util/file.h"
 #include "util/hash.h"
@@ -17,6 +21,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -333,20 +338,35 @@ static bool take_disks(struct work *w)
 		say(w, "btrfs has several devices, and reservation needs to know all. Use LVM");
 		return false;
 	}
-	return find_disks(w) && !has_quorum_disk(w) &&
+	return (w->wanted->lvm ? lv_find_disks(w->wanted->device, &w->disks, w->why) >= 0
+			       : find_disks(w)) &&
+	       !has_quorum_disk(w) &&
 	       reserve_take(&w->disks, &w->wanted->node, w->why) == RESERVE_DONE;
 }
 
-/* Whether the disks of what is mounted are still reserved for this node (rule E6). */
-static enum reserve_result look_at_disks(struct work *w)
+static struct reserved_set reserved_set(const struct work *w, const struct reserve_node *node)
 {
+	return (struct reserved_set){.note = w->wanted->note,
+				     .device = w->device,
+				     .volume = w->wanted->lvm ? w->wanted->device : NULL,
+				     .node = node};
+}
+
+/* Whether the disks of what is mounted are still reserved for this node (rule E6). With `update`
+ * the reservations follow changes of the volume group (rule E34). */
+static enum reserve_result check_reservations(struct work *w, bool update)
+{
+	const struct reserved_set set = reserved_set(w, &w->note.node);
+
 	if (!w->note.node.cluster || !*w->note.node.cluster)
 		return RESERVE_DONE;
-	w->disks.n = 0;
-	return reserve_add_disks(&w->disks, w->device, w->why) < 0
-		       ? RESERVE_FAILED
-		       /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): done() frees w->device */
-		       : reserve_look(&w->disks, &w->note.node, w->why);
+	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): done() frees w->device */
+	return reserved_set_look(&set, update, w->why);
+}
+
+static enum reserve_result look_at_disks(struct work *w)
+{
+	return check_reservations(w, false);
 }
 
 /* Rule E8. */
@@ -358,20 +378,95 @@ static void leave_disks(struct work *w)
 
 /* ---- start ---- */
 
-/* `how`: -ay or -an. Replicated volumes are hidden from LVM, since their writes may wait; if it
- * fails so, the volume group may be on one of them. */
-static bool activate(const struct work *w, const char *how)
+static bool stands_on_drbd(const char *name)
 {
-	const struct mount *v = w->wanted;
-	char filter[LVM_FILTER_SIZE];
-	char *hiding[] = {(char[]){"lvchange"}, (char *)how, (char *)v->device,
-			  (char[]){"--config"}, filter,	     NULL};
-	char *plain[] = {hiding[0], hiding[1], hiding[2], NULL};
+	_cleanup_list_ struct sysfs_list below = sysfs_list(name, "slaves");
+	bool found = strncmp(name, "drbd", strlen("drbd")) == 0;
 
-	if (!v->lvm)
+	for (int i = 0; !found && i < below.n; i++)
+		found = stands_on_drbd(below.entry[i]->d_name);
+	return found;
+}
+
+static bool is_replicated(const char *device)
+{
+	char name[RESERVE_NAME_SIZE];
+
+	return sysfs_name_of(device, name) && stands_on_drbd(name);
+}
+
+static bool find_device(struct work *w)
+{
+	free(w->device);
+	w->device = NULL;
+	mnt_unref_cache(w->cache); /* it remembers where links led */
+	if (!begin(w))
+		return false;
+	if (w->device && access(w->device, F_OK) == 0)
 		return true;
-	lvm_filter(LVM_HIDE_OURS, filter);
-	return run_program(hiding) == 0 || run_program(plain) == 0;
+	say(w, "there is no device %.64s", w->wanted->device);
+	return false;
+}
+
+/* Rule E31. Old mappings are removed before the disks are taken, because a thin pool or a RAID
+ * volume may write its stale metadata when it is removed. Activation may write, too. */
+static bool prepare_logical_volume(struct work *w)
+{
+	const char *volume = w->wanted->device;
+	int dropped = lv_drop(volume, w->why);
+
+	/* The thin pool cannot be looked up while this node lacks a disk of the group. */
+	if (dropped == -EIO && lv_find_disks(volume, &w->disks, w->why) >= 0)
+		dropped = lv_drop(volume, w->why);
+	w->disks.n = 0;
+	if (dropped > 0)
+		(void)fprintf(stderr, DISK_REASON "the logical volume was already active and has "
+						  "been reloaded; turn off autoactivation\n");
+	return dropped >= 0 && take_disks(w) && refresh_disks(&w->disks, w->why) >= 0 &&
+	       lv_activate(volume, w->why) >= 0 && find_device(w);
+}
+
+/* Rule E31. The device may be a logical volume although Holdfast does not activate it. Only its
+ * current table tells which disks to take, and their former owner can change it until then. */
+static bool prepare_device(struct work *w)
+{
+	int volumes;
+
+	if (!find_device(w))
+		return false;
+	volumes = any_of_ours(w) ? 0 : lv_reload_below(w->device, w->why);
+	if (volumes < 0 || (volumes > 0 && !find_device(w)) || !take_disks(w))
+		return false;
+	return volumes == 0 || w->disks.n == 0 ||
+	       (lv_reload_below(w->device, w->why) >= 0 && find_device(w));
+}
+
+/* Rules E30 and E33, for the disks that the file system will really use. */
+static bool verify_disks(struct work *w)
+{
+	const struct reserved_set set = reserved_set(w, &w->wanted->node);
+	const bool reserved = w->disks.n > 0, refreshed = reserved && w->wanted->lvm;
+	char ignored[MOUNT_WHY_SIZE], label[SYSFS_TEXT_SIZE];
+	struct reserve_disks below = {0};
+
+	if (reserve_add_disks(&below, w->device, reserved ? w->why : ignored) < 0)
+		return !reserved;
+	for (size_t i = 0; reserved && i < below.n; i++)
+		if (!disks_have(&w->disks, below.name[i])) {
+			say(w, "the volume moved to %.32s during the start; start it again",
+			    sysfs_label(below.name[i], label));
+			return false;
+		}
+	if (reserved && reserved_set_save(&set, &w->disks, w->why) < 0)
+		return false;
+	if (is_replicated(w->device))
+		return true; /* the disks below are local */
+	if (!refreshed && refresh_disks(&below, w->why) < 0)
+		return false;
+	for (size_t i = 0; i < below.n && !has_option(w->wanted->options, "ro"); i++)
+		if (scsi_check_writes(below.name[i], w->why) < 0)
+			return false;
+	return true;
 }
 
 static bool find_filesystem(struct work *w, char **ret)
@@ -466,22 +561,17 @@ static enum mount_result prepare_and_mount(struct work *w)
 
 static enum mount_result start(struct work *w)
 {
+	const struct mount *v = w->wanted;
+	_cleanup_close_ int lock = v->lvm ? lv_lock(v->device, v->note) : -1;
 	struct libmnt_fs *there;
 	int r;
 
-	if (w->wanted->lvm && !take_disks(w)) /* to activate it may write */
+	if (!(v->lvm ? prepare_logical_volume(w) : prepare_device(w)))
 		return MOUNT_FAILED;
-	if (!activate(w, "-ay")) {
-		say(w, "cannot activate the logical volume");
-		return MOUNT_FAILED;
-	}
-	if (!begin(w))
-		return MOUNT_FAILED;
-	if (!w->device || access(w->device, F_OK) < 0) {
-		say(w, "there is no device %.64s", w->wanted->device);
-		return MOUNT_FAILED;
-	}
-	if (!w->wanted->lvm && !take_disks(w))
+	if (lock >= 0 && !lv_group_has_shared_layer(v->device))
+		(void)flock(lock, LOCK_UN); /* fsck may take long */
+	/* a partition that was updated may have another device number */
+	if (!verify_disks(w) || !find_device(w))
 		return MOUNT_FAILED;
 	there = at_mount_point(w);
 	if (is_ours(w, there))
@@ -663,14 +753,27 @@ static bool unmount_all(struct work *w)
 	return true;
 }
 
+/* Rule E31: lvchange can leave a thin pool or a pvmove active, and both write on their own. */
+static bool drop_shared_layers(struct work *w)
+{
+	_cleanup_close_ int lock = -1;
+
+	if (!lv_group_has_shared_layer(w->wanted->device))
+		return true;
+	lock = lv_lock(w->wanted->device, w->wanted->note);
+	return lv_drop(w->wanted->device, w->why) >= 0;
+}
+
 /* LVM does not find a volume that has lost its disk, and other nodes wait for this one. */
 static bool deactivate(struct work *w)
 {
 	char *argv[] = {(char[]){"dmsetup"}, (char[]){"remove"}, w->device, NULL};
 
-	if (activate(w, "-an") || !w->device || access(w->device, F_OK) < 0 ||
-	    run_program(argv) == 0)
+	if (!w->wanted->lvm)
 		return true;
+	if (lv_change(w->wanted->device, "-an") || !w->device || access(w->device, F_OK) < 0 ||
+	    run_program(argv) == 0)
+		return drop_shared_layers(w);
 	say(w, "cannot deactivate the logical volume");
 	return false;
 }
@@ -756,7 +859,7 @@ enum mount_result mount_look(const struct mount *wanted, bool read, char why[sta
 		say(&w, "another mount hides it");
 		return MOUNT_GONE;
 	}
-	ours = look_at_disks(&w);
+	ours = check_reservations(&w, true);
 	if (ours != RESERVE_DONE)
 		return ours == RESERVE_TAKEN ? MOUNT_GONE : MOUNT_FAILED;
 	if (was_given_up(wanted, fs)) {

@@ -15,8 +15,9 @@
 #include <stdio.h>
 #include <time.h>
 
-#define SAME_MAX 7    /* orders without effect, one after the other: in 6.3 s */
-#define PAUSE_MS 100U /* after the first one; then it doubles */
+#define SAME_MAX    7	 /* orders without effect, one after the other: in 6.3 s */
+#define PAUSE_MS    100U /* after the first one; then it doubles */
+#define REPAIRS_MAX 3
 
 static uint64_t own_key(const struct reserve_node *node)
 {
@@ -204,17 +205,13 @@ static bool is_stale(const struct claim *claim)
 	return true;
 }
 
-static enum reserve_result take(struct claim *claim)
+static enum reserve_result acquire(struct claim *claim)
 {
 	const uint64_t key = own_key(claim->node);
 	/* the key is always registered first, for a path may have come since */
 	struct scsi_order order = {.action = SCSI_REGISTER, .other = key};
 	uint64_t other;
 
-	if (begin(claim) < 0)
-		return RESERVE_FAILED;
-	if (is_stale(claim))
-		return RESERVE_FAILED;
 	if (scsi_test(&claim->disk, key, claim->why) < 0)
 		return RESERVE_FAILED;
 	do {
@@ -225,6 +222,57 @@ static enum reserve_result take(struct claim *claim)
 			return RESERVE_FAILED;
 	} while (find_order(&claim->now, key, &order));
 	return RESERVE_DONE;
+}
+
+/*
+ * Rule E33. After a reboot this node's sessions have new identifiers, and the reservation may be
+ * held under our key by a session that no longer exists. Preempting our own key moves it to a live
+ * session without a gap. That also unregisters our other paths for a moment, so it is not done
+ * while the disk is in use.
+ */
+static enum reserve_result repair_paths(struct claim *claim)
+{
+	const uint64_t key = own_key(claim->node);
+	const struct scsi_order preempt = {.action = SCSI_PREEMPT, .key = key, .other = key};
+	char conflict[RESERVE_WHY_SIZE];
+
+	for (int i = 0; scsi_check_writes(claim->name, conflict) == -EBADE; i++) {
+		enum reserve_result result;
+
+		if (i == REPAIRS_MAX)
+			return say_why(claim->why, RESERVE_WHY_SIZE, RESERVE_FAILED, "%s",
+				       conflict);
+		(void)fprintf(stderr, "%s; registering it again\n", conflict);
+		if (!disk_is_used(claim->name) && give(claim, preempt) < 0)
+			return RESERVE_FAILED;
+		result = acquire(claim);
+		if (result != RESERVE_DONE)
+			return result;
+	}
+	return RESERVE_DONE;
+}
+
+static enum reserve_result take(struct claim *claim)
+{
+	enum reserve_result result =
+		begin(claim) < 0 || is_stale(claim) ? RESERVE_FAILED : acquire(claim);
+
+	return result == RESERVE_DONE ? repair_paths(claim) : result;
+}
+
+/* Rule E34. Unlike take(), this preempts no other node: the cluster has not decided that this node
+ * may have the disk. */
+static enum reserve_result take_unclaimed(struct claim *claim)
+{
+	enum reserve_result result;
+
+	if (begin(claim) < 0)
+		return RESERVE_FAILED;
+	for (size_t i = 0; i < claim->now.n; i++)
+		if (!is_same_node(claim->now.key[i], own_key(claim->node)))
+			return refuse(claim, claim->now.key[i]);
+	result = acquire(claim);
+	return result == RESERVE_DONE ? repair_paths(claim) : result;
 }
 
 static enum reserve_result look(struct claim *claim)
@@ -362,6 +410,31 @@ enum reserve_result reserve_look(const struct reserve_disks *disks, const struct
 				 char why[static RESERVE_WHY_SIZE])
 {
 	return do_all(look, disks, node, NULL, why);
+}
+
+enum reserve_result reserve_extend(const struct reserve_disks *held, const char *name,
+				   const struct reserve_node *node,
+				   char why[static RESERVE_WHY_SIZE])
+{
+	enum reserve_result result = RESERVE_TAKEN;
+	struct reserve_node owner = *node;
+	struct reserve_disks one = {0};
+
+	(void)snprintf(why, RESERVE_WHY_SIZE, "the disks that were reserved for it are gone");
+	for (size_t i = 0; result != RESERVE_DONE && i < held->n; i++) {
+		struct claim claim = {
+			.node = node, .name = held->name[i], .disk.fd = -1, .why = why};
+
+		result = look(&claim);
+		scsi_close(&claim.disk);
+		owner.epoch = (uint32_t)claim.now.holder;
+	}
+	if (result != RESERVE_DONE)
+		return result;
+	why[0] = '\0';
+	owner.off = "";
+	(void)disks_add(&one, name);
+	return do_all(take_unclaimed, &one, &owner, NULL, why);
 }
 
 enum reserve_result reserve_leave(const struct reserve_disks *disks,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "disk/scsi.h"
 #include "disk/below.h"
+#include "disk/sysfs.h"
 
 #include "include/proc.h"
 #include "util/why.h"
@@ -8,12 +9,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <scsi/sg.h>
 #include <scsi/sg_cmds_basic.h>
 #include <scsi/sg_cmds_extra.h>
 #include <scsi/sg_lib.h>
 #include <scsi/sg_pt.h>
 #include <scsi/sg_unaligned.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 #include <time.h>
 
 #define COMMAND_READ	 0x5e /* PERSISTENT RESERVE IN */
@@ -192,4 +195,85 @@ int scsi_test(const struct scsi_disk *disk, uint64_t key, char why[static RESERV
 		return 0;
 	return say_why(why, RESERVE_WHY_SIZE, -EOPNOTSUPP,
 		       "%s has no PREEMPT AND ABORT, which a failover needs", disk->path);
+}
+
+/* ---- checks before a mount ---- */
+
+#define CHECK_TIMEOUT_MS 10000
+#define CHECK_TRIES	 8 /* each pending unit attention fails one command */
+#define STATUS_CHECK	 0x02
+#define STATUS_CONFLICT	 0x18
+#define CAPACITY_SIZE	 32
+#define SECTOR		 512
+
+/* Sends a command that transfers no data to the disk. Returns 0, a category of sg_lib.h, or
+ * NO_ANSWER. */
+static int inquire(const char *name, uint8_t *command, uint8_t length, uint8_t *ret,
+		   unsigned int size)
+{
+	_cleanup_(scsi_close) struct scsi_disk disk;
+	int answer = SG_LIB_CAT_UNIT_ATTENTION;
+	char why[RESERVE_WHY_SIZE];
+
+	if (scsi_open(name, &disk, why) < 0)
+		return NO_ANSWER;
+	for (int i = 0; answer == SG_LIB_CAT_UNIT_ATTENTION && i < CHECK_TRIES; i++) {
+		uint8_t sense[64] = {0};
+		struct sg_io_hdr io = {.interface_id = 'S',
+				       .dxfer_direction = size ? SG_DXFER_FROM_DEV : SG_DXFER_NONE,
+				       .cmd_len = length,
+				       .cmdp = command,
+				       .dxfer_len = size,
+				       .dxferp = ret,
+				       .mx_sb_len = sizeof sense,
+				       .sbp = sense,
+				       .timeout = CHECK_TIMEOUT_MS};
+
+		if (ioctl(disk.fd, SG_IO, &io) < 0)
+			return NO_ANSWER;
+		if (io.status == STATUS_CONFLICT)
+			return SG_LIB_CAT_RES_CONFLICT;
+		if (io.status != STATUS_CHECK)
+			return io.status == 0 && io.host_status == 0 ? 0 : NO_ANSWER;
+		answer = sg_err_category_sense(sense, io.sb_len_wr);
+	}
+	return answer;
+}
+
+uint64_t scsi_capacity(const char *name)
+{
+	uint8_t read_capacity_16[16] = {0x9e, 0x10, [13] = CAPACITY_SIZE};
+	uint8_t answer[CAPACITY_SIZE] = {0};
+
+	if (inquire(name, read_capacity_16, sizeof read_capacity_16, answer, sizeof answer) != 0)
+		return 0;
+	return (sg_get_unaligned_be64(answer) + 1) * (sg_get_unaligned_be32(answer + 8) / SECTOR);
+}
+
+/*
+ * SBC defines WRITE(10) with a transfer length of 0 to write nothing and to be no error, yet it is
+ * subject to reservations. No other write command may be used here: a length of 0 means 256 blocks
+ * for WRITE(6), and the whole disk for WRITE SAME. The command has no data buffer.
+ *
+ * Only an explicit refusal counts. A path that does not answer, or is in ALUA standby, is left to
+ * multipath, and a disk may reject the empty write as an illegal request.
+ */
+int scsi_check_writes(const char *name, char why[static RESERVE_WHY_SIZE])
+{
+	char label[SYSFS_TEXT_SIZE];
+	struct reserve_disks paths;
+
+	sysfs_running_paths(name, &paths);
+	for (size_t i = 0; i < paths.n; i++) {
+		uint8_t empty_write_10[10] = {0x2a};
+		int answer = inquire(paths.name[i], empty_write_10, sizeof empty_write_10, NULL, 0);
+		bool conflict = answer == SG_LIB_CAT_RES_CONFLICT;
+
+		if (conflict || answer == SG_LIB_CAT_DATA_PROTECT)
+			return say_why(why, RESERVE_WHY_SIZE, conflict ? -EBADE : -EROFS,
+				       "%.32s refuses writes on path %.12s: %s",
+				       sysfs_label(name, label), paths.name[i],
+				       conflict ? "reservation conflict" : "write-protected");
+	}
+	return 0;
 }

@@ -59,4 +59,10 @@ int multipath_mend_keys(const char *path);
 _must_check_ int scsi_test(const struct scsi_disk *disk, uint64_t key,
 			   char why[static RESERVE_WHY_SIZE]);
 
+/* The size that the disk itself reports, in units of 512 bytes; 0 if it does not. */
+uint64_t scsi_capacity(const char *name);
+/* Rule E33: asks each running path of a disk whether it would accept a write, without writing.
+ * Returns -EBADE for a reservation conflict or -EROFS for write protection, with `why`; else 0. */
+_must_check_ int scsi_check_writes(const char *name, char why[static RESERVE_WHY_SIZE]);
+
 #endif

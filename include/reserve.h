@@ -69,6 +69,11 @@ _must_check_ enum reserve_result reserve_take(const struct reserve_disks *disks,
 _must_check_ enum reserve_result reserve_look(const struct reserve_disks *disks,
 					      const struct reserve_node *node,
 					      char why[static RESERVE_WHY_SIZE]);
+/* Rule E34: reserves the disk `name` with the key under which this node holds one of `held`.
+ * RESERVE_TAKEN if it holds none of them, or if another node has a key on the new disk. */
+_must_check_ enum reserve_result reserve_extend(const struct reserve_disks *held, const char *name,
+						const struct reserve_node *node,
+						char why[static RESERVE_WHY_SIZE]);
 /* Rule E8. What is left is the next owner's business. */
 enum reserve_result reserve_leave(const struct reserve_disks *disks,
 				  const struct reserve_node *node,

@@ -1,0 +1,19 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_DISK_REFRESH_H
+#define HF_DISK_REFRESH_H
+
+/* What this node's kernel has cached about shared disks (docs/storage-changes.md). Each call may
+ * block as long as a disk does. */
+
+#include "include/reserve.h"
+
+/* Rule E30: brings the size and the partitions of each disk up to date. Returns 0, or -errno with
+ * `why` if something is known to be stale and stays so. */
+_must_check_ int refresh_disks(const struct reserve_disks *disks,
+			       char why[static RESERVE_WHY_SIZE]);
+
+/* Rule E32: scans the iSCSI, Fibre Channel and SAS adapters for new LUNs, and waits for udev.
+ * Returns whether a block device appeared. */
+bool refresh_find_luns(void);
+
+#endif

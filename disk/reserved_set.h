@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_DISK_RESERVED_SET_H
+#define HF_DISK_RESERVED_SET_H
+
+/*
+ * The disks that a running resource has reserved (docs/storage-changes.md, E34). A disk without a
+ * reservation has either lost it, which stops the resource (E7), or has just joined the volume
+ * group. A record in the run directory tells the two apart.
+ */
+
+#include "include/reserve.h"
+
+struct reserved_set {
+	const char *note;   /* the resource's file in the run directory; the record is next to it */
+	const char *device; /* that is mounted */
+	const char *volume; /* its LVM path if the whole volume group is reserved, else NULL */
+	const struct reserve_node *node;
+};
+
+/* Records the disks that a start has reserved. Returns 0, or -errno with `why`. */
+_must_check_ int reserved_set_save(const struct reserved_set *set,
+				   const struct reserve_disks *disks,
+				   char why[static RESERVE_WHY_SIZE]);
+/* As reserve_look() for the disks below the device, but a disk that has joined is no loss. With
+ * `update`, reserves the disks that have joined and releases those that have left. */
+_must_check_ enum reserve_result reserved_set_look(const struct reserved_set *set, bool update,
+						   char why[static RESERVE_WHY_SIZE]);
+
+#endif

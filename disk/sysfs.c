@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "disk/sysfs.h"
+
+#include "disk/below.h"
+#include "util/parse.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+
+const char *sysfs_text(const char *name, const char *attribute, char buf[static SYSFS_TEXT_SIZE])
+{
+	_cleanup_close_ int fd = -1;
+	char path[PATH_MAX];
+	ssize_t n;
+
+	(void)snprintf(path, sizeof path, SYSFS_BLOCK "%s/%s", name, attribute);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	n = fd < 0 ? 0 : read(fd, buf, SYSFS_TEXT_SIZE - 1);
+	buf[n > 0 ? n : 0] = '\0';
+	buf[strcspn(buf, "\n")] = '\0';
+	return buf;
+}
+
+uint64_t sysfs_number(const char *name, const char *attribute)
+{
+	char text[SYSFS_TEXT_SIZE];
+	uint64_t n;
+
+	return parse_u64(sysfs_text(name, attribute, text), 0, UINT64_MAX, &n) < 0 ? 0 : n;
+}
+
+bool sysfs_uuid_begins(const char *name, const char *prefix)
+{
+	char uuid[SYSFS_TEXT_SIZE];
+
+	return strncmp(sysfs_text(name, "dm/uuid", uuid), prefix, strlen(prefix)) == 0;
+}
+
+const char *sysfs_label(const char *name, char buf[static SYSFS_TEXT_SIZE])
+{
+	if (!*sysfs_text(name, "dm/name", buf))
+		(void)snprintf(buf, SYSFS_TEXT_SIZE, "%s", name);
+	return buf;
+}
+
+bool sysfs_name_of(const char *path, char ret[static RESERVE_NAME_SIZE])
+{
+	char link[64], target[PATH_MAX];
+	struct stat st;
+
+	if (stat(path, &st) < 0 || !S_ISBLK(st.st_mode))
+		return false;
+	(void)snprintf(link, sizeof link, "/sys/dev/block/%u:%u", major(st.st_rdev),
+		       minor(st.st_rdev));
+	return realpath(link, target) &&
+	       snprintf(ret, RESERVE_NAME_SIZE, "%s", strrchr(target, '/') + 1) < RESERVE_NAME_SIZE;
+}
+
+int sysfs_write(const char *path, const char *text)
+{
+	_cleanup_close_ int fd = open(path, O_WRONLY | O_CLOEXEC);
+
+	return fd < 0 || write(fd, text, strlen(text)) < 0 ? -errno : 0;
+}
+
+static int is_visible(const struct dirent *entry)
+{
+	return entry->d_name[0] != '.';
+}
+
+struct sysfs_list sysfs_list(const char *name, const char *directory)
+{
+	struct sysfs_list list = {0};
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof path, SYSFS_BLOCK "%s/%s", name, directory);
+	list.n = scandir(path, &list.entry, is_visible, alphasort);
+	return list.n < 0 ? (struct sysfs_list){0} : list;
+}
+
+void sysfs_list_free(const struct sysfs_list *list)
+{
+	for (int i = 0; i < list->n; i++)
+		free(list->entry[i]);
+	free(list->entry);
+}
+
+static void add_if_running(struct reserve_disks *paths, const char *name)
+{
+	char state[SYSFS_TEXT_SIZE];
+
+	if (strcmp(sysfs_text(name, "device/state", state), "running") == 0)
+		(void)disks_add(paths, name);
+}
+
+void sysfs_running_paths(const char *disk, struct reserve_disks *ret)
+{
+	_cleanup_list_ struct sysfs_list paths = sysfs_list(disk, "slaves");
+
+	ret->n = 0;
+	if (!disk_is_multipath(disk)) {
+		add_if_running(ret, disk);
+		return;
+	}
+	for (int i = 0; i < paths.n; i++)
+		add_if_running(ret, paths.entry[i]->d_name);
+}
