@@ -204,6 +204,12 @@ check-sites: deb ## two sites of two virtual machines each, and a volume that DR
 	$(call pytest_vm,sites)
 soak-volume: deb ## a database on a replicated volume, in virtual machines that fail by chance: make soak-volume [FAULTS=50]
 	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres MORE=postgresql-15 MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(or $(FAULTS),50)
+# $(call san_lab,PROGRAM): TREE=DIRECTORY tests the build in another source tree.
+san_lab = $(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-san REPS=$(REPS) tests/lab/$(1) $(TREE:%=--tree %)
+soak-san: build-shipped ## storage work and faults on iSCSI with multipath and LVM, in virtual machines: make soak-san [ROUNDS=60] [SEED=N] [POLICY=queue] [ONLY=NAME] [TREE=DIR]
+	$(call san_lab,soak-san) $(ROUNDS:%=--rounds %) $(SEED:%=--seed %) $(POLICY:%=--policy %) $(ONLY)
+bench-san: build-shipped ## lost paths and storage work on a SAN, beside Pacemaker with sbd, in virtual machines: make bench-san [REPS=3] [ONLY=PART] [TREE=DIR]
+	$(call san_lab,bench-san) $(ONLY)
 soak-commands: deb ## commands about volumes in a loop, on virtual machines with one processor: make soak-commands [MINUTES=60]
 	$(Q)BUILD=$(B) tests/lab/soak-commands $(MINUTES)
 bench-volume: deb ## a mounted ext4 on a replicated volume beside Pacemaker with drbd-utils, in virtual machines: make bench-volume [REPS=3]
@@ -241,6 +247,6 @@ check-slow: ## the tests that check-all adds to check; run it after check
 	$(call check_suite,not slow)
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim
 
-.PHONY: state-schema bench-churn
+.PHONY: state-schema bench-churn soak-san bench-san
 .PHONY: check-ansible soak-commands soak-postgres bench-postgres check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites soak-volume check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume bench-fence bench-redfish bench-fence-race check-rest soak-rest bench-rest check-e2e check-all check-slow stress-manager stress-partitions stress-two-node stress-explain stress-simulate soak demo bench bench-outage bench-database bench-disk bench-volume bench-overload bench-false-failover bench-filter bench-scale bench-quorum bench-watch
 .SECONDARY:

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * ledger FOLDER ADDRESS: the service of check-vm and of the benches, whose data are in FOLDER. In
- * C, since the machines need most of a second to start Python: time without service.
+ * ledger FOLDER ADDRESS [MS]: the service of check-vm and of the benches, whose data are in FOLDER.
+ * In C, since the machines need most of a second to start Python: time without service.
  *
  * It answers each number that a client sends when that is in FOLDER/records, on the disk. Besides
  * it counts, some twenty times a second, in its node's block of FOLDER/counts, past the page cache.
  * Whoever starts writes down what all had counted: had a former owner written anything after that,
  * its count would have changed. Told to end, it goes on for two seconds, as a database does that
- * has things to finish.
+ * has things to finish. MS is the longest pause between two counts.
  */
 #include <arpa/inet.h>
 #include <err.h>
@@ -99,8 +99,8 @@ int main(int argc, char **argv)
 	long found[NODES], own;
 	struct pollfd clients = {.events = POLLIN};
 
-	if (argc != 3 || gethostname(me, sizeof me) < 0)
-		errx(64, "usage: ledger FOLDER ADDRESS");
+	if (argc < 3 || argc > 4 || gethostname(me, sizeof me) < 0)
+		errx(64, "usage: ledger FOLDER ADDRESS [MS]");
 	signal(SIGTERM, finish);
 	counts = open_in(argv[1], "counts", O_RDWR | O_DIRECT | O_DSYNC);
 	records = open_in(argv[1], "records", O_WRONLY | O_APPEND);
@@ -115,7 +115,7 @@ int main(int argc, char **argv)
 	own = found[strcmp(me, "vm1") != 0];
 	clients.fd = listen_at(argv[2]);
 	for (;;) {
-		if (poll(&clients, 1, PAUSE) > 0)
+		if (poll(&clients, 1, argc == 4 ? atoi(argv[3]) : PAUSE) > 0)
 			answer(clients.fd, me);
 		put_count(strcmp(me, "vm1") != 0, ++own);
 	}

@@ -1,0 +1,282 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Clients, checks and scenarios for the SAN lab, shared by soak-san and bench-san.
+
+No check relies on what Holdfast reports. The evidence comes from the clients, from the files on
+the disks, and from the array's own trace of the writes that it accepted.
+"""
+import contextlib
+import itertools
+import re
+import time
+
+import vm_san as san
+from vm_failover import verify
+from vm_service import NODES, Client, Failure, each, guest, lab, on_both, status
+
+TRACED_WRITE = re.compile(r'lab:(vm\d) <- LUN (\d+) ')
+PATIENCE = 240  # seconds
+TAKEOVER_PATIENCE = 1000  # commit a331a953 needs 12 minutes after the loss of all paths
+
+
+class Violation(Failure):
+    """Acknowledged data is lost, a former owner has written, or a file system is damaged."""
+
+
+class SlowClient(Client):
+    """Four records a second leave the emulated machines time for the cluster."""
+
+    def ask(self, number):
+        time.sleep(0.2)
+        return super().ask(number)
+
+
+def wait(what, condition, seconds=PATIENCE, interval=1):
+    """Polls `condition`. A node that does not answer may be rebooting, so that is no error."""
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        with contextlib.suppress(lab.Fail):
+            if value := condition():
+                return value
+        time.sleep(interval)
+    raise Failure(f'waited {seconds} s for {what}')
+
+
+def peer(i):
+    return 3 - i
+
+
+def runs(sequence):
+    return [item for item, _ in itertools.groupby(sequence)]
+
+
+def working_paths(i):
+    """The number of working paths to the LUN that has the fewest."""
+    lines = guest(i, "multipathd show paths raw format '%m %t %T'", 20, check=False).splitlines()
+    rows = [line.split() for line in lines if line.startswith('lun')]
+    return min((rows.count([name, 'active', 'ready']) for name, *_ in rows), default=0)
+
+
+def wait_for_paths(i, count=2):
+    wait(f'vm{i} to have {count} working paths', lambda: working_paths(i) == count)
+
+
+def healthy(i):
+    return (status(i) or {}).get('verdict', {}).get('level') == 'healthy'
+
+
+def reboot(i):
+    """Starts an orderly reboot and waits until the node is back."""
+    read_id = 'cat /proc/sys/kernel/random/boot_id'
+    before = guest(i, read_id)
+    guest(i, "setsid --fork sh -c 'sleep 1; systemctl reboot' >/dev/null 2>&1 </dev/null")
+    wait(f'vm{i} to reboot', lambda: guest(i, read_id, 10) != before, interval=2)
+
+
+class Workload:
+    """One client for each group, and the checks of their data."""
+
+    def __init__(self, groups=tuple(san.ADDRESS)):
+        self.clients = {g: SlowClient(san.ADDRESS[g]) for g in groups}
+        self.starts = dict.fromkeys(groups, 0)
+        self.write_count = 0
+        self.since = time.monotonic()
+        self.first_owner = {}
+
+    def stop(self):
+        for client in self.clients.values():
+            client.stop()
+
+    # ---- observation ----
+
+    def owner(self, group, other_than=None, seconds=PATIENCE):
+        """Waits for a new acknowledgement, and returns the number of the node that sent it."""
+        now = time.monotonic()
+
+        def senders():
+            return [n for n in self.clients[group].served_since(now) if n != f'vm{other_than}']
+        what = f'{group} to be served' + (f' by vm{peer(other_than)}' if other_than else '')
+        return int(wait(what, senders, seconds, 0.2)[-1][2:])
+
+    def groups_of(self, i):
+        return [g for g in self.clients if self.owner(g) == i]
+
+    def outage(self):
+        """The longest time without an acknowledgement since begin(), in seconds."""
+        return max(client.silence(self.since) for client in self.clients.values())
+
+    def accepted_writes(self):
+        """For each group, the senders of the writes that the array accepted since the last call."""
+        guest(san.TARGET, 'san-target writes >/share/writes')
+        writers = {group: [] for group in san.ADDRESS}
+        with open(f'{lab.vmdir(san.TARGET)}/share/writes', encoding='ascii') as trace:
+            for line in trace:
+                if not (match := TRACED_WRITE.search(line)):
+                    raise Failure(f'the trace of the array is incomplete: {line}')
+                writers['ext4' if int(match[2]) == san.EXT4_LUN else 'xfs'].append(match[1])
+                self.write_count += 1
+        return writers
+
+    # ---- checks ----
+
+    def begin(self):
+        self.since = time.monotonic()
+        self.first_owner = {group: self.owner(group) for group in self.clients}
+
+    def start(self):
+        """Call once, when the groups run: earlier writes are those of the set-up."""
+        self.settle()
+        self.accepted_writes()
+        self.begin()
+        self.check_records()
+
+    def settle(self):
+        for i in NODES:
+            wait_for_paths(i)
+        for i in NODES:
+            wait(f'vm{i} to report a healthy cluster', lambda i=i: healthy(i))
+
+    def check_writers(self):
+        """The disks must have changed writers exactly as the clients saw the service move."""
+        writers = self.accepted_writes()
+        for group, client in self.clients.items():
+            first = [f'vm{self.first_owner[group]}']
+            served = runs(first + client.served_since(self.since))
+            wrote = runs(first + writers[group])
+            if wrote != served:
+                raise Violation(f'{group} was served by {", ".join(served)}, '
+                                f'but the array accepted writes from {", ".join(wrote)}')
+
+    def check_records(self):
+        """Reads the files past the page cache. Returns the groups whose service has restarted."""
+        restarted = []
+        for group, client in self.clients.items():
+            acknowledged = client.numbers()
+            text = guest(self.owner(group), f'set -e; for f in /srv/{group}/{{records,counts}}; do '
+                         'dd if=$f bs=1M iflag=direct status=none; echo; done')
+            if problem := verify(text.replace('\0', '').split('\n'), acknowledged):
+                raise Violation(f'{group}: {problem}')
+            if text.count('begin') != self.starts[group]:
+                restarted.append(group)
+            self.starts[group] = text.count('begin')
+        return restarted
+
+    def check(self):
+        """Runs the checks for the time since begin(). Returns the groups that have restarted."""
+        problems, restarted = [], []
+        for group in self.clients:
+            self.owner(group)
+        for check in (self.check_writers, lambda: restarted.extend(self.check_records())):
+            try:
+                check()
+            except Violation as violation:
+                problems.append(str(violation))
+        if problems:
+            raise Violation('; '.join(problems))
+        self.first_owner = {group: self.owner(group) for group in self.clients}
+        self.since = time.monotonic()
+        return restarted
+
+    @contextlib.contextmanager
+    def uninterrupted(self, pauses):
+        """The enclosed work must not restart a service. Appends its longest pause to `pauses`."""
+        self.check_records()
+        since = time.monotonic()
+        yield
+        restarted = self.check_records()
+        pauses.append(max(client.silence(since) for client in self.clients.values()))
+        if restarted:
+            raise Failure(f'the service of {" and ".join(restarted)} was restarted')
+
+    # ---- commands ----
+
+    def move(self, group):
+        """A normal move: the first start on the other node succeeds."""
+        source = self.owner(group)
+        guest(source, f'holdfast group move {group} vm{peer(source)} --wait', PATIENCE)
+        self.owner(group, other_than=source)
+
+    @contextlib.contextmanager
+    def stopped(self, i):
+        """Stops all groups from node `i`. No node may write until the enclosed work has ended."""
+        guest(i, ' '.join(f'holdfast group stop {g} --wait & p="$p $!";' for g in self.clients)
+              + ' for p in $p; do wait $p || exit; done', PATIENCE)
+        self.check_writers()
+        yield
+        late = [f'{len(nodes)} writes from {" and ".join(sorted(set(nodes)))} to the disks of '
+                f'{group}' for group, nodes in self.accepted_writes().items() if nodes]
+        code, out, err = lab.run(san.TARGET, 'san-target check', PATIENCE)
+        problems = [f'the array accepted {", ".join(late)} after `group stop`'] if late else []
+        if code:
+            problems.append(f'a file system is damaged:\n{(out + err).decode()}')
+        for group, client in self.clients.items():
+            self.first_owner[group] = int(client.acknowledged[-1][1][2:])
+        since = time.monotonic()
+        guest(i, ' && '.join(f'holdfast group start {g}' for g in self.clients))
+        if problems:
+            try:
+                self.check_records()
+            except Failure as failure:
+                problems.append(str(failure))
+            raise Violation('; '.join(problems))
+        self.since = since
+
+    # ---- routine storage work ----
+
+    def physical_volume(self):
+        """The LUN of the volume group, its size in MiB and its number of extents."""
+        name, size, extents = guest(
+            self.owner('xfs'), 'pvs --noheadings --units m --nosuffix -S vg_name=san '
+            '-o pv_name,dev_size,pv_pe_count').split()
+        return int(name.rpartition('lun')[2]), int(float(size)), int(extents)
+
+    def autoactivate_on_standby(self):
+        """What udev does when the standby boots."""
+        guest(peer(self.owner('xfs')), 'vgchange -aay')
+
+    def grow_lun(self):
+        """Only the owner is rescanned."""
+        guest(san.TARGET, f'san-target grow {san.EXT4_LUN} 8')
+        guest(self.owner('ext4'),
+              f'san-node resize {san.EXT4_LUN} && resize2fs /dev/mapper/lun{san.EXT4_LUN}')
+
+    def lvextend(self):
+        guest(self.owner('xfs'), 'lvextend -q -l +1 san/data && xfs_growfs /srv/xfs')
+
+    def grow_physical_volume(self):
+        """The new extent lies beyond the end of the LUN as the standby knows it."""
+        lun, _, extents = self.physical_volume()
+        device = f'/dev/mapper/lun{lun}'
+        guest(san.TARGET, f'san-target grow {lun} 4')
+        guest(self.owner('xfs'), f'set -e; san-node resize {lun}; pvresize -q {device}; '
+              f'lvextend -q -l +1 san/data {device}:{extents}; xfs_growfs /srv/xfs')
+
+    def add_lun(self):
+        """Exports a replacement for the LUN of the volume group. Returns the old and the new."""
+        old, size, _ = self.physical_volume()
+        new = old + 1 if old < san.LAST_LUN else san.FIRST_PV_LUN
+        guest(san.TARGET, f'san-target add {new} {size}')
+        on_both(f'san-node add {new}')
+        return old, new
+
+    def pvmove(self):
+        """Moves the volume to a new LUN. Returns the old LUN, which is still exported."""
+        old, new = self.add_lun()
+        guest(self.owner('xfs'), f'set -e; vgextend -q san /dev/mapper/lun{new}; '
+              f'pvmove -q -i 1 /dev/mapper/lun{old}; vgreduce -q san /dev/mapper/lun{old}')
+        return old
+
+    @staticmethod
+    def retire(lun):
+        each(lambda i: guest(i, f'san-node remove {lun}'))
+        guest(san.TARGET, f'san-target remove {lun}')
+
+    # ---- faults ----
+
+    def lose_all_paths(self, i):
+        """Returns when the other node serves all groups. The result is the outage in seconds."""
+        groups = self.groups_of(i)
+        since = time.monotonic()
+        san.lose_paths(i)
+        for group in groups:
+            self.owner(group, other_than=i, seconds=TAKEOVER_PATIENCE)
+        return max(self.clients[group].silence(since) for group in groups)
