@@ -6,6 +6,7 @@
 #include "include/config_take.h"
 #include "include/config_key.h"
 #include "include/deciders.h"
+#include "include/disk_audit.h"
 #include "agent/machine/missing.h"
 #include "agent/peers/etcd.h"
 #include "include/ctl.h"
@@ -191,8 +192,9 @@ static void check_return(const struct config *config, const struct past *past,
 }
 
 /* The warnings of a text, and what this machine lacks for it, as config_report_to_lines(). */
-static char *look_around(const char *text, unsigned int deciders, const struct past *past)
+static char *look_around(const char *text, const char *changes, const struct past *past)
 {
+	unsigned int deciders = (unsigned int)strtoul(changes, NULL, 10);
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	struct config *config = NULL;
 
@@ -203,6 +205,7 @@ static char *look_around(const char *text, unsigned int deciders, const struct p
 	if (past)
 		check_return(config, past, report);
 	try_deciders(config, deciders, report);
+	disk_audit_changes(config, changes, report);
 	if (!(deciders & DECIDER_DISK))
 		config_check_quorum_device(config, report);
 	config_check_surroundings(config, 0, report);
@@ -224,7 +227,7 @@ static int keep_and_look(char *const *args, const char *text, const struct past 
 	r = put(args[0], CONFIG_PENDING, text);
 	if (r < 0)
 		return fail("cannot write %s in %s: %s", CONFIG_PENDING, args[0], strerror(-r));
-	found = look_around(text, (unsigned int)strtoul(args[1], NULL, 10), past);
+	found = look_around(text, args[1], past);
 	return found && answer(found, strlen(found)) >= 0 ? 0 : fail("no memory");
 }
 

@@ -51,7 +51,7 @@ enum cli_exit cli_disk_init(struct cli *cli, const struct cli_args *args)
 	char name[64], cluster[64];
 	const char *more[] = {name, cluster, cli_has(args, "force") ? "force=true" : NULL, NULL};
 	const char *device = args->arg[0];
-	json_t *made;
+	json_t *made, *warning;
 
 	read_name(cli, args, "name", NAME, name);
 	read_name(cli, args, "cluster", "", cluster);
@@ -60,12 +60,16 @@ enum cli_exit cli_disk_init(struct cli *cli, const struct cli_args *args)
 		(void)json_object_set_new(made, "device", json_string(device));
 		return cli_print_json(cli, made);
 	}
+	field_each (warning, made, "warnings")
+		text_print(stderr, "warning: %s\n", json_string_value(warning));
 	text_print(cli->out,
 		   "%s is the quorum disk of cluster %s now. Its line for holdfast.conf, on all "
 		   "nodes:\n\n"
-		   "quorum_disk = { device = \"" LINKS "/%s\"; id = \"%s\"; timeout = \"5s\"; };\n",
+		   "quorum_disk = { device = \"" LINKS
+		   "/%s\"; id = \"%s\"; timeout = \"%us\"; };\n",
 		   device, field_string(made, "cluster"), field_string(made, "name"),
-		   field_string(made, "id"));
+		   field_string(made, "id"),
+		   (unsigned int)(field_integer(made, "timeout_us") / 1000000));
 	return CLI_OK;
 }
 

@@ -154,24 +154,11 @@ const char *disks_find_same(const struct reserve_disks *a, const struct reserve_
 
 /* ---- volume groups ---- */
 
-/* "/dev/GROUP/NAME", or "/dev/mapper/GROUP-NAME" with "--" for each "-" of a name. */
 void lvm_group_of(const char *volume, char ret[static LVM_GROUP_SIZE])
 {
-	static const char mapper[] = "/dev/mapper/";
-	const size_t size = LVM_GROUP_SIZE;
-	size_t n = 0;
+	char name[LVM_NAME_SIZE];
 
-	if (strncmp(volume, mapper, sizeof mapper - 1) != 0) {
-		volume += strncmp(volume, "/dev/", 5) == 0 ? 5 : 0;
-		(void)snprintf(ret, size, "%.*s", (int)strcspn(volume, "/"), volume);
-		return;
-	}
-	for (volume += sizeof mapper - 1; *volume && n + 1 < size; volume++) {
-		if (*volume == '-' && *++volume != '-')
-			break;
-		ret[n++] = *volume;
-	}
-	ret[n] = '\0';
+	lvm_split_path(volume, ret, name);
 }
 
 const char *lvm_settings(void)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* holdfast-disk: all that waits for shared disks. The agent runs it, since a disk may hang for
  * ever: with a deadline for file systems, and for as long as there is a quorum disk. */
+#include "disk/audit.h"
 #include "disk/quorum.h"
 #include "disk/mount.h"
 
@@ -42,6 +43,10 @@ static const char usage[] =
 	"\n"
 	"       holdfast-disk init|status|dump|wipe|label device=DEVICE [NAME=VALUE...]\n"
 	"For holdfast(8), with an answer in JSON, and for udev(7). Names: name, cluster, force.\n"
+	"\n"
+	"       holdfast-disk audit device=DEVICE [NAME=VALUE...]\n"
+	"Prints the problems of the multipath, iSCSI and LVM settings below a device.\n"
+	"Names: lvm, reservation, quorum, timeout_us.\n"
 	"\n"
 	"       holdfast-disk compare device=DEVICE cluster=NAME id=ID\n"
 	"Whether it is the quorum disk of that cluster (exit status 0), or why not (1).\n";
@@ -189,6 +194,55 @@ static int work_on_quorum(char **given)
 	return r < 0 ? DISK_FAILED : 0;
 }
 
+/* ---- audits of the storage stack ---- */
+
+#define AUDIT_TOOL_US (15 * USEC_PER_SEC)
+
+/* Flushes each line, so that it survives if the caller's time limit ends this process. */
+static void print_finding(enum disk_finding kind, const char *text, void *)
+{
+	(void)printf("%c %s\n", (char)kind, text);
+	(void)fflush(stdout);
+}
+
+static int work_on_audit(char **given)
+{
+	struct audit a = {.root = "", .tool_limit_us = AUDIT_TOOL_US, .report = print_finding};
+	const char *timeout = "0";
+	const struct argument all[] = {
+		{"device=", &a.device, NULL}, {"timeout_us=", &timeout, NULL},
+		{"lvm=", NULL, &a.lvm},	      {"reservation=", NULL, &a.reservation},
+		{"quorum=", NULL, &a.quorum}, {0},
+	};
+
+	if (!take_all(given, all) || !a.device ||
+	    parse_u64(timeout, 0, UINT64_MAX, &a.timeout_us) < 0)
+		return -1;
+	(void)audit_run(&a);
+	return 0;
+}
+
+static void collect_finding(enum disk_finding, const char *text, void *warnings)
+{
+	(void)json_array_append_new(warnings, json_string(text));
+}
+
+/* Adds the timeout that covers the failure of one path, and the findings, to an answer. */
+static json_t *add_quorum_advice(json_t *result, const char *device)
+{
+	const struct audit a = {.root = "",
+				.device = device,
+				.quorum = true,
+				.tool_limit_us = AUDIT_TOOL_US,
+				.report = collect_finding,
+				.userdata = json_array()};
+	uint64_t timeout_us = audit_run(&a) * USEC_PER_SEC;
+
+	(void)json_object_set_new(result, "timeout_us", json_integer((json_int_t)timeout_us));
+	(void)json_object_set_new(result, "warnings", a.userdata);
+	return result;
+}
+
 /* ---- for people ---- */
 
 static int answer(const struct medium *m, int r, json_t *result)
@@ -222,6 +276,7 @@ static int init(struct medium *m, const char *name, const char *cluster, bool fo
 {
 	struct area_label label = {0};
 	char id[AREA_ID_SIZE];
+	json_t *made;
 	int r;
 
 	(void)snprintf(label.name, sizeof label.name, "%s", name);
@@ -234,10 +289,11 @@ static int init(struct medium *m, const char *name, const char *cluster, bool fo
 				" does not name it: --cluster NAME");
 	else
 		r = prepare_init(m, &label, force);
-	return answer(m, r,
-		      r < 0 ? NULL
-			    : json_pack("{s:s, s:s, s:s}", "id", area_format_id(id, label.id),
-					"name", label.name, "cluster", label.cluster));
+	if (r < 0)
+		return answer(m, r, NULL);
+	made = json_pack("{s:s, s:s, s:s}", "id", area_format_id(id, label.id), "name", label.name,
+			 "cluster", label.cluster);
+	return answer(m, r, add_quorum_advice(made, m->device));
 }
 
 /* As udev(7) imports it. Nothing is said of other disks. */
@@ -337,6 +393,8 @@ int main(int argc, char **argv)
 	}
 	if (argc > 1 && strcmp(argv[1], "quorum") == 0)
 		r = work_on_quorum(argv + 2);
+	else if (argc > 1 && strcmp(argv[1], "audit") == 0)
+		r = work_on_audit(argv + 2);
 	else if (argc == 3 && strcmp(argv[1], "changes") == 0)
 		r = changes_wait(argv[2]) < 0 ? DISK_FAILED : 0;
 	else if (argc > 1 && is_by_hand(argv[1]))

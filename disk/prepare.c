@@ -3,6 +3,7 @@
  * before anything is written: what was on the disk is lost. */
 #include "disk/quorum.h"
 
+#include "disk/stack.h"
 #include "util/clock.h"
 #include "util/why.h"
 
@@ -54,9 +55,14 @@ static int say_who(struct medium *m, dev_t device)
 	struct libmnt_fs *fs =
 		mounts ? mnt_table_find_devno(mounts, device, MNT_ITER_BACKWARD) : NULL;
 	char holder[NAME_MAX + 1];
+	struct stack stack = {0};
 
 	if (fs)
 		(void)medium_fail(m, 0, "%s is mounted on %s", m->device, mnt_fs_get_target(fs));
+	else if (stack_add(&stack, "", m->device) >= 0 && *stack.lun[0].claimed_by)
+		(void)medium_fail(m, 0,
+				  "%s is only one path of a multipath map. Use /dev/mapper/%s",
+				  m->device, stack.lun[0].claimed_by);
 	else if (find_holder(device, holder))
 		(void)medium_fail(m, 0, "%s is a part of /dev/%s", m->device, holder);
 	else

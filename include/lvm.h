@@ -17,4 +17,9 @@
  * administrator has hidden. Runs `lvmconfig`, which reads no disk. */
 void lvm_filter(const char *minors, char ret[static LVM_FILTER_SIZE]);
 
+#define LVM_NAME_SIZE 128
+/* Splits "/dev/GROUP/NAME", or "/dev/mapper/GROUP-NAME" with "--" for each "-" of a name. */
+void lvm_split_path(const char *volume, char ret_group[static LVM_NAME_SIZE],
+		    char ret_name[static LVM_NAME_SIZE]);
+
 #endif

@@ -51,3 +51,33 @@ void lvm_filter(const char *minors, char ret[static LVM_FILTER_SIZE])
 		       "\"r|^/dev/mapper/holdfast-|\",\"r|^/dev/holdfast/|\"%s%.*s]}",
 		       key, minors, minors, n ? "," : "", n, n ? his : "");
 }
+
+/* Copies up to the first single "-", and returns the position after it. */
+static const char *take_mapper_name(const char *at, char ret[static LVM_NAME_SIZE])
+{
+	size_t n = 0;
+
+	for (; *at && n + 1 < LVM_NAME_SIZE; at++) {
+		if (*at == '-' && *++at != '-')
+			break;
+		ret[n++] = *at;
+	}
+	ret[n] = '\0';
+	return at;
+}
+
+void lvm_split_path(const char *volume, char ret_group[static LVM_NAME_SIZE],
+		    char ret_name[static LVM_NAME_SIZE])
+{
+	static const char mapper[] = "/dev/mapper/";
+
+	if (strncmp(volume, mapper, sizeof mapper - 1) == 0) {
+		(void)take_mapper_name(take_mapper_name(volume + sizeof mapper - 1, ret_group),
+				       ret_name);
+		return;
+	}
+	volume += strncmp(volume, "/dev/", 5) == 0 ? 5 : 0;
+	(void)snprintf(ret_group, LVM_NAME_SIZE, "%.*s", (int)strcspn(volume, "/"), volume);
+	volume += strcspn(volume, "/");
+	(void)snprintf(ret_name, LVM_NAME_SIZE, "%s", volume + strspn(volume, "/"));
+}

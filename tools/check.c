@@ -5,6 +5,7 @@
 #include "include/config.h"
 #include "include/config_key.h"
 #include "include/deciders.h"
+#include "include/disk_audit.h"
 #include "include/fence.h"
 #include "include/resource.h"
 #include "util/file.h"
@@ -96,6 +97,7 @@ static void check_agents(const struct config *config, struct config_report *repo
 {
 	fence_inspect(config, report);
 	resource_check_quorum_disk(config, false, report);
+	disk_audit_all(config, report);
 	resource_inspect(config, report);
 	config_report_sort(report);
 }

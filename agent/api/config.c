@@ -15,6 +15,7 @@
 #include "include/config_take.h"
 #include "include/copies.h"
 #include "include/deciders.h"
+#include "include/disk_audit.h"
 #include "include/net.h"
 #include "util/clock.h"
 #include "util/log.h"
@@ -480,7 +481,8 @@ static bool is_by_people_same(const char *a, const char *b)
 
 static int keep(struct apply *a)
 {
-	char deciders[12], generation[24];
+	const struct config *in_force = a->host->config;
+	char disks[DISK_AUDIT_LIST_SIZE] = "", deciders[12 + sizeof disks], generation[24];
 	struct files_job job = {
 		.lane = FILES_DISK,
 		.limit_us = DISK_LIMIT_US,
@@ -493,8 +495,12 @@ static int keep(struct apply *a)
 	_cleanup_free_ char *texts = NULL;
 	int r;
 
-	(void)snprintf(deciders, sizeof deciders, "%u",
-		       config_new_deciders(a->host->config, a->pending));
+	/* A node that catches up cannot refuse, and must not wait for its storage. */
+	if (!apply_agreed(a))
+		disk_audit_list_changes(in_force, a->pending, in_force->nodes[a->host->self].name,
+					disks);
+	(void)snprintf(deciders, sizeof deciders, "%u%s", config_new_deciders(in_force, a->pending),
+		       disks);
 	if (a->former && !is_by_people_same(a->text, a->pending_text)) { /* it may be an old copy */
 		(void)snprintf(generation, sizeof generation, "%" PRIu64, a->generation);
 		r = asprintf(&texts, "%s%c%s%c%s", a->pending_text, '\0', a->text, '\0', a->former);

@@ -11,7 +11,8 @@
  *                               agent reads a text only if no error is among them
  *   keep DIRECTORY DECIDERS     text -> DIRECTORY/config.pending, unless it has errors; answers
  *                               what it found, also of those of enum config_decider, which are
- *                               asked (rule C8)
+ *                               asked (rule C8). The number may be followed by a list of
+ *                               disk_audit_list_changes(), whose disks are checked
  *   keep DIRECTORY DECIDERS GENERATION
  *                               the same, and warns of an old copy (rule C9): behind the text, each
  *                               after a NUL, stand the one in force and the one before that

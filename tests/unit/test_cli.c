@@ -255,7 +255,8 @@ static void check_disk(void)
 	assert_non_null(f);
 	fputs("#!/bin/sh\n"
 	      "if [ \"$*\" = 'init device=/dev/x name=q cluster=c force=true' ]; then\n"
-	      "  echo '{\"id\": \"0123456789abcdef\", \"name\": \"q\", \"cluster\": \"c\"}'\n"
+	      "  echo '{\"id\": \"0123456789abcdef\", \"name\": \"q\", \"cluster\": \"c\", "
+	      "\"timeout_us\": 60000000}'\n"
 	      "else\n"
 	      "  echo '{\"error\": {\"name\": \"InUse\", \"message\": \"/dev/x is mounted\"}}'\n"
 	      "  exit 1\n"
@@ -268,7 +269,7 @@ static void check_disk(void)
 					    sizeof(text)),
 				 CLI_OK);
 		assert_non_null(strstr(text, "\nquorum_disk = { device = \"/dev/holdfast/q\"; "
-					     "id = \"0123456789abcdef\"; timeout = \"5s\"; };\n"));
+					     "id = \"0123456789abcdef\"; timeout = \"60s\"; };\n"));
 		assert_int_equal(run_beside("disk wipe /dev/x", text, sizeof(text)), CLI_FAILED);
 		assert_string_equal(text, "holdfast: /dev/x is mounted\n");
 	}

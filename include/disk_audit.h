@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_INCLUDE_DISK_AUDIT_H
+#define HF_INCLUDE_DISK_AUDIT_H
+
+/* Checks a configuration against the storage of this machine (docs/san.md). */
+
+#include "include/config.h"
+
+/* For `config check`: audits the quorum disk, and each shared disk that this node may mount. On a
+ * machine that is no node, all findings are warnings. Waits for about 70 s at most. */
+void disk_audit_all(const struct config *config, struct config_report *report);
+
+#define DISK_AUDIT_LIST_SIZE (RESOURCES_MAX * 6 + 3)
+
+/*
+ * Lists the disks that `node` would use differently under `to`: "", or entries such as ",q,0,7" for
+ * the quorum disk and for indexes of resources. Unchanged disks are left out, so that a node with
+ * broken storage does not block unrelated changes. Does no I/O.
+ */
+void disk_audit_list_changes(const struct config *from, const struct config *to, const char *node,
+			     char ret[static DISK_AUDIT_LIST_SIZE]);
+
+/* For `config apply`: audits the disks of such a list; text before its first comma is ignored.
+ * Whatever would make a start fail is an error. Waits for about 30 s at most. */
+void disk_audit_changes(const struct config *config, const char *list,
+			struct config_report *report);
+
+#endif

@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Runs `holdfast-disk audit` for the shared disks of a configuration, and decides which findings
+ * are errors (docs/san.md, "What the checks report"). The daemon never does this when it loads a
+ * configuration: a node must boot and restart while its storage is away.
+ */
+#include "include/disk_audit.h"
+
+#include "include/disk.h"
+#include "resource/disk.h"
+#include "resource/env.h"
+#include "resource/types.h"
+#include "util/address.h"
+#include "util/clock.h"
+#include "util/program.h"
+
+#include <ifaddrs.h>
+#include <inttypes.h>
+#include <stdio.h>
+
+#define PARALLEL    8
+#define OUTPUT_SIZE 16384
+#define CHECK_US    (60 * USEC_PER_SEC)
+/* Both are part of a job that the daemon ends after 30 s. */
+#define APPLY_US  (20 * USEC_PER_SEC)
+#define QUORUM_US (10 * USEC_PER_SEC)
+
+enum occasion {
+	CHECK_ELSEWHERE, /* on a machine that is no node, where device names mean something else */
+	CHECK_ON_NODE,
+	APPLY, /* the disk is new or changed, and groups will be stopped for it */
+};
+
+struct job {
+	const struct resource_config *resource; /* NULL: the quorum disk */
+	struct proc_watch watch;
+	struct proc_output output;
+	char text[OUTPUT_SIZE];
+};
+
+/* ---- one audit ---- */
+
+/* Frees the arguments in `b`. */
+static void start(struct job *job, struct env_builder *b, uint64_t limit_us)
+{
+	char **argv = env_end(b);
+	const struct proc_program program = {
+		.argv = argv, .limit_us = limit_us, .ends_with_us = true};
+
+	job->output = (struct proc_output){
+		.errors_lost = true, .data = job->text, .size = sizeof job->text - 1};
+	job->watch = (struct proc_watch){.end.how = PROC_NOT_RUN};
+	if (argv)
+		proc_watch_start(&job->watch, &program, &job->output);
+	(void)exec_env_free(argv);
+}
+
+static struct env_builder begin_arguments(const char *program, const char *device,
+					  uint64_t timeout_us)
+{
+	struct env_builder b = env_begin(NULL);
+
+	env_add(&b, "%s", program);
+	env_add(&b, "audit");
+	env_add(&b, "device=%s", device);
+	env_add(&b, "timeout_us=%" PRIu64, timeout_us);
+	return b;
+}
+
+/* Whether a resource of this type is among the direct or indirect dependencies of `r`. NULL: any
+ * type that can create a device, by an iSCSI login or cryptsetup for example. */
+static bool depends_on(const struct config *config, const struct resource_config *r,
+		       const struct resource_type *type)
+{
+	bool reached[RESOURCES_MAX] = {false};
+	size_t index = (size_t)(r - config->resources);
+
+	reached[index] = true;
+	for (size_t i = index + 1; i-- > 0;) { /* dependencies have lower indexes */
+		const struct resource_config *at = &config->resources[i];
+
+		if (!reached[i])
+			continue;
+		if (at != r && (type ? at->type == type : !at->fip && at->type != &resource_disk))
+			return true;
+		for (uint8_t k = 0; k < at->n_deps; k++)
+			reached[at->deps[k]] = true;
+	}
+	return false;
+}
+
+static bool is_error(const struct config *config, const struct resource_config *r,
+		     enum disk_finding kind, enum occasion occasion)
+{
+	bool may_appear =
+		r && (depends_on(config, r, NULL) || config->groups[r->group].n_start_after > 0);
+
+	if (occasion == CHECK_ELSEWHERE || kind == DISK_FINDING_ADVICE)
+		return false;
+	if (kind == DISK_FINDING_UNUSABLE)
+		return true;
+	return r && !may_appear && (kind == DISK_FINDING_MISSING || occasion == APPLY);
+}
+
+static void add_finding(const struct config *config, const struct resource_config *r,
+			enum disk_finding kind, const char *text, enum occasion occasion,
+			struct config_report *report)
+{
+	bool warning = !is_error(config, r, kind, occasion);
+	const char *where = occasion == CHECK_ELSEWHERE ? "if this machine is a node: " : "";
+
+	if (r)
+		config_report_add(report, warning, r->line, "resource \"%s\": %s%s", r->name, where,
+				  text);
+	else if (kind != DISK_FINDING_MISSING) /* config_check_quorum_device() reports that */
+		config_report_add(report, warning, config->quorum_disk.line, "quorum_disk: %s%s",
+				  where, text);
+}
+
+static void finish(const struct config *config, struct job *job, enum occasion occasion,
+		   struct config_report *report)
+{
+	char *line = job->text, *end;
+
+	proc_watch_wait(&job->watch);
+	job->text[job->output.n] = '\0';
+	for (; (end = strchr(line, '\n')); line = end + 1) {
+		*end = '\0';
+		if (line[0] && line[1] == ' ')
+			add_finding(config, job->resource, (enum disk_finding)line[0], line + 2,
+				    occasion, report);
+	}
+	if (proc_is_good(&job->watch.end))
+		return;
+	(void)snprintf(job->text, sizeof job->text,
+		       "the check of its storage did not finish (%s). Look for a disk without a "
+		       "working path (multipath -ll), and try again",
+		       job->watch.end.text);
+	add_finding(config, job->resource, DISK_FINDING_UNKNOWN, job->text, occasion, report);
+}
+
+/* ---- resources ---- */
+
+static bool may_run_on(const struct config *config, const struct resource_config *r,
+		       const char *node)
+{
+	const struct group_config *group = &config->groups[r->group];
+
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		if (strcmp(config->nodes[group->nodes[i]].name, node) == 0)
+			return true;
+	return false;
+}
+
+static bool is_shared_disk(const struct config *config, const struct resource_config *r)
+{
+	return r->type == &resource_disk && !disk_on_volume(r->own) &&
+	       !depends_on(config, r, &resource_volume);
+}
+
+static void start_resource(struct job *job, const char *program, const struct resource_config *r,
+			   ha_time deadline)
+{
+	const struct disk_own *own = r->own;
+	uint64_t left_us = ha_time_since(deadline, clock_boot());
+	char need[RESOURCE_NEED_SIZE];
+	/* The udev link of UUID= or LABEL=: a search with libblkid would read every disk. */
+	const char *device = r->type->need(r, 0, need) ? need + strlen("device ") : own->device;
+	struct env_builder b = begin_arguments(program, device, r->stop_timeout_us);
+
+	env_add(&b, "lvm=%s", own->lvm ? "true" : "false");
+	env_add(&b, "reservation=%s", own->reservation ? "true" : "false");
+	job->resource = r;
+	start(job, &b, left_us ?: 1);
+}
+
+static void audit_resources(const struct config *config, const bool selected[RESOURCES_MAX],
+			    enum occasion occasion, struct config_report *report)
+{
+	ha_time deadline = ha_time_add(clock_boot(), occasion == APPLY ? APPLY_US : CHECK_US);
+	_cleanup_free_ struct job *jobs = calloc(PARALLEL, sizeof *jobs);
+	char program[PATH_MAX];
+
+	if (!jobs || program_find(DISK_PROGRAM, program) < 0)
+		return;
+	for (uint16_t i = 0; i < config->n_resources;) {
+		size_t n = 0;
+
+		for (; i < config->n_resources && n < PARALLEL; i++)
+			if (selected[i] && is_shared_disk(config, &config->resources[i]))
+				start_resource(&jobs[n++], program, &config->resources[i],
+					       deadline);
+		for (size_t k = 0; k < n; k++)
+			finish(config, &jobs[k], occasion, report);
+	}
+}
+
+static void audit_quorum_disk(const struct config *config, enum occasion occasion,
+			      struct config_report *report)
+{
+	const struct quorum_disk_config *disk = &config->quorum_disk;
+	struct job job = {0};
+	char program[PATH_MAX];
+	struct env_builder b;
+
+	if (!disk->device || program_find(DISK_PROGRAM, program) < 0)
+		return;
+	b = begin_arguments(program, disk->device, disk->timeout_us);
+	env_add(&b, "quorum=true");
+	start(&job, &b, QUORUM_US);
+	finish(config, &job, occasion, report);
+}
+
+/* ---- config check ---- */
+
+/* Returns the name of this machine in the configuration, or NULL. The daemon goes by the host name
+ * unless it is started with another name; then the addresses of the links tell. */
+static const char *find_own_node(const struct config *config)
+{
+	char host[HOST_NAME_MAX + 1] = "";
+	int named = gethostname(host, sizeof host - 1) < 0 ? -1 : config_find_node(config, host);
+	const char *found = NULL;
+	struct ifaddrs *all;
+
+	if (named >= 0)
+		return config->nodes[named].name;
+	if (getifaddrs(&all) < 0)
+		return NULL;
+	for (uint8_t n = 0; n < config->n_nodes && !found; n++)
+		for (uint8_t k = 0; k < config->nodes[n].n_links; k++)
+			for (const struct ifaddrs *i = all; i; i = i->ifa_next)
+				if (i->ifa_addr &&
+				    address_equal(i->ifa_addr, &config->nodes[n].link[k]))
+					found = config->nodes[n].name;
+	freeifaddrs(all);
+	return found;
+}
+
+void disk_audit_all(const struct config *config, struct config_report *report)
+{
+	const char *node = find_own_node(config);
+	enum occasion occasion = node ? CHECK_ON_NODE : CHECK_ELSEWHERE;
+	bool selected[RESOURCES_MAX] = {false};
+
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		selected[i] = !node || may_run_on(config, &config->resources[i], node);
+	audit_quorum_disk(config, occasion, report);
+	audit_resources(config, selected, occasion, report);
+}
+
+/* ---- config apply ---- */
+
+static bool is_unchanged(const struct config *from, const struct resource_config *r,
+			 const char *node)
+{
+	int index = config_find_resource(from, r->name);
+	const struct resource_config *old = index >= 0 ? &from->resources[index] : NULL;
+	const struct disk_own *is = r->own, *was;
+
+	if (!old || old->type != r->type || !may_run_on(from, old, node))
+		return false;
+	was = old->own;
+	return strcmp(was->device, is->device) == 0 && was->lvm == is->lvm &&
+	       (was->reservation || !is->reservation);
+}
+
+void disk_audit_list_changes(const struct config *from, const struct config *to, const char *node,
+			     char ret[static DISK_AUDIT_LIST_SIZE])
+{
+	const struct quorum_disk_config *was = &from->quorum_disk, *is = &to->quorum_disk;
+	size_t n = 0;
+
+	ret[0] = '\0';
+	if (is->device && (strcmp(was->id, is->id) != 0 || was->timeout_us != is->timeout_us))
+		n += (size_t)snprintf(ret, DISK_AUDIT_LIST_SIZE, ",q");
+	for (uint16_t i = 0; i < to->n_resources; i++) {
+		const struct resource_config *r = &to->resources[i];
+
+		if (r->type == &resource_disk && may_run_on(to, r, node) &&
+		    !is_unchanged(from, r, node))
+			n += (size_t)snprintf(ret + n, DISK_AUDIT_LIST_SIZE - n, ",%u", i);
+	}
+}
+
+void disk_audit_changes(const struct config *config, const char *list, struct config_report *report)
+{
+	bool selected[RESOURCES_MAX] = {false};
+
+	for (const char *at = list; (at = strchr(at, ','));) {
+		unsigned long index = strtoul(++at, NULL, 10);
+
+		if (*at == 'q')
+			audit_quorum_disk(config, APPLY, report);
+		else if (index < config->n_resources)
+			selected[index] = true;
+	}
+	audit_resources(config, selected, APPLY, report);
+}

@@ -1,0 +1,324 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Audits of the storage stack, against a fake sysfs tree and fake tools. The output of the tools is
+ * that of multipath-tools 0.9.4 and LVM 2.03.16. */
+#include "disk/audit.h"
+#include "include/disk_audit.h"
+#include "tests/unit/test.h"
+#include "util/address.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define SECOND 1000000ULL
+
+static char root[32], found[8192];
+static unsigned int proposed_s;
+
+/* Map "lun" (dm-0) has the iSCSI paths sda and sdb, and holds the logical volume dm-2. Map "fc"
+ * (dm-1) has the Fibre Channel paths sdc and sdd. vda is a local disk. */
+static const char tree[] =
+	"mkdir -p bin dev/mapper dev/san sys/class/block; cd sys\n"
+	"put() { mkdir -p ${1%/*}; echo $2 >$1; }\n"
+	"block() { mkdir -p devices/$1; ln -s ../../devices/$1 class/block/; : >../dev/${1##*/}; }\n"
+	"path() { block $1/block/$2; ln -s ../.. devices/$1/block/$2/device\n"
+	"  put devices/$1/timeout 30; put devices/$1/wwid naa.$3\n"
+	"  put class/block/$2/holders/$3; put class/block/$3/slaves/$2; }\n"
+	"dm() { block virtual/$1; put class/block/$1/dm/uuid $2; put class/block/$1/dm/name $3\n"
+	"  ln -s ../$1 ../dev/mapper/$3; }\n"
+	"dm dm-0 mpath-36001 lun; dm dm-1 mpath-36002 fc; dm dm-2 LVM-x san-data\n"
+	"put class/block/dm-2/slaves/dm-0; ln -s ../dm-2 ../dev/san/data; block virtual/vda\n"
+	"path host0/session1/0 sda dm-0; path host1/session2/0 sdb dm-0\n"
+	"path host2/rport-2:0-1/0 sdc dm-1; path host2/rport-2:0-2/0 sdd dm-1\n"
+	"block host1/session2/0/block/sdb/sdb1; put class/block/sdb1/partition 1\n"
+	"for i in 1 2; do put class/iscsi_session/session$i/recovery_tmo 5\n"
+	"  put class/iscsi_connection/connection$i:0/recv_tmo 5\n"
+	"  put class/iscsi_connection/connection$i:0/ping_tmo 5\n"
+	"  put class/fc_remote_ports/rport-2:0-$i/fast_io_fail_tmo 5\n"
+	"  put class/fc_remote_ports/rport-2:0-$i/dev_loss_tmo 600; done; cd ..\n"
+	"tool() { printf '#!/bin/sh\\ncd %s\\n%s\\n' $PWD \"$2\" >bin/$1; chmod +x bin/$1; }\n"
+	"tool multipathd 'exec cat multipathd.$2'; tool multipath 'exec cat files'\n"
+	"tool lvmconfig 'exec cat list'; tool vgs '[ $1 = --readonly ] && exec cat vgs'\n"
+	"tool lvs '[ $1 = --readonly ] && exec cat lvs.$6'\n"
+	"printf 'dm-0|12 chk\\ndm-1|12 chk\\n' >multipathd.maps\n"
+	"printf 'defaults {\\n\\tpolling_interval 5\\n\\treservation_key \"file\"\\n}\\n' >files\n"
+	"cp files multipathd.config; echo '  /dev/mapper/lun' >vgs\n"
+	"echo '  data|enabled|' >lvs.lv_name,lv_autoactivation,vg_autoactivation\n";
+
+static void shell(const char *script)
+{
+	char command[4096];
+
+	(void)snprintf(command, sizeof command, "set -e; cd %s\n%s", root, script);
+	assert_int_equal(system(command), 0);
+}
+
+static int set_up(void **)
+{
+	char path[64];
+
+	strcpy(root, "/tmp/hf-audit-XXXXXX");
+	assert_non_null(mkdtemp(root));
+	(void)snprintf(path, sizeof path, "%s/bin:/usr/bin:/bin", root);
+	assert_int_equal(setenv("PATH", path, 1), 0);
+	shell(tree);
+	return 0;
+}
+
+static int tear_down(void **)
+{
+	shell("rm -r \"$PWD\"");
+	return 0;
+}
+
+static void collect(enum disk_finding kind, const char *text, void *)
+{
+	size_t n = strlen(found);
+
+	assert_in_range(strlen(text), 1, 325); /* a problem has 400 bytes, with its prefixes */
+	(void)snprintf(found + n, sizeof found - n, "%c %s\n", (char)kind, text);
+}
+
+static void run(struct audit a)
+{
+	a.root = root;
+	a.report = collect;
+	a.tool_limit_us = a.tool_limit_us ?: 120 * SECOND;
+	found[0] = '\0';
+	proposed_s = audit_run(&a);
+}
+
+#define AUDIT(...) run((struct audit){.device = __VA_ARGS__})
+
+/* There is exactly one finding, which has this kind and contains both texts. */
+static void expect(enum disk_finding kind, const char *problem, const char *fix)
+{
+	if (found[0] != (char)kind || !strstr(found, problem) || !strstr(found, fix) ||
+	    strchr(found, '\n')[1])
+		fail_msg("expected %c, \"%s\" and \"%s\", but found:\n%s", kind, problem, fix,
+			 found);
+}
+
+TEST(devices, set_up, tear_down)
+{
+	AUDIT("/dev/mapper/lun", .reservation = true);
+	assert_string_equal(found, "");
+	AUDIT("/dev/vda", .quorum = true, .timeout_us = SECOND);
+	assert_string_equal(found, "");
+	assert_int_equal(proposed_s, 5);
+	AUDIT("/dev/sda");
+	expect(DISK_FINDING_UNUSABLE, "only one path", "Use /dev/mapper/lun");
+	shell("ln -s sdb1 dev/by-path");
+	AUDIT("/dev/by-path");
+	expect(DISK_FINDING_UNUSABLE, "/dev/by-path uses sdb", "Use /dev/mapper/lun");
+	AUDIT("/dev/sdc", .quorum = true);
+	expect(DISK_FINDING_UNUSABLE, "only one path", "Use /dev/mapper/fc");
+	AUDIT("/dev/sdz");
+	expect(DISK_FINDING_MISSING, "/dev/sdz does not exist", "Correct the name");
+	AUDIT("/dev/mapper");
+	expect(DISK_FINDING_UNUSABLE, "not a block device", "lsblk");
+	AUDIT("/dev/dm-0");
+	expect(DISK_FINDING_ADVICE, "different LUN", "dm-uuid-mpath-36001");
+	shell("rm sys/class/block/dm-0/slaves/sdb sys/class/block/sdb/holders/dm-0");
+	AUDIT("/dev/mapper/lun");
+	expect(DISK_FINDING_ADVICE, "map lun has only one path", "multipath -ll lun");
+	AUDIT("/dev/sdb");
+	expect(DISK_FINDING_ADVICE, "one of 2 paths", "multipath -a /dev/sdb");
+}
+
+TEST(timeouts, set_up, tear_down)
+{
+	AUDIT("/dev/mapper/lun", .quorum = true, .timeout_us = 49 * SECOND);
+	expect(DISK_FINDING_ADVICE, "stalls I/O for 15 s", "Set timeout = \"60s\"");
+	AUDIT("/dev/mapper/lun", .quorum = true, .timeout_us = 50 * SECOND);
+	assert_string_equal(found, "");
+	assert_int_equal(proposed_s, 60);
+	AUDIT("/dev/mapper/fc", .quorum = true, .timeout_us = 5 * SECOND);
+	expect(DISK_FINDING_ADVICE, "stalls I/O for 5 s", "Set timeout = \"25s\"");
+
+	shell("echo off >sys/class/fc_remote_ports/rport-2:0-2/fast_io_fail_tmo");
+	AUDIT("/dev/mapper/fc");
+	expect(DISK_FINDING_ADVICE, "Fibre Channel path sdd of map fc fails, I/O stalls for 600 s",
+	       "fast_io_fail_tmo 5");
+	shell("echo 2147483647 >sys/class/fc_remote_ports/rport-2:0-2/dev_loss_tmo");
+	AUDIT("/dev/mapper/fc", .quorum = true, .timeout_us = 600 * SECOND);
+	assert_non_null(strstr(found, "indefinitely, and a node that runs alone"));
+	assert_int_equal(proposed_s, 600);
+
+	shell("echo 120 >sys/class/iscsi_session/session1/recovery_tmo");
+	AUDIT("/dev/mapper/lun");
+	expect(DISK_FINDING_ADVICE, "iSCSI path sda of map lun fails, I/O stalls for 130 s",
+	       "fast_io_fail_tmo 5");
+	shell("echo 5 >sys/class/iscsi_session/session1/recovery_tmo\n"
+	      "echo 0 >sys/class/iscsi_connection/connection2:0/recv_tmo");
+	AUDIT("/dev/mapper/lun");
+	expect(DISK_FINDING_ADVICE, "path sdb of map lun fails, I/O stalls for 35 s",
+	       "noop_out_interval");
+}
+
+TEST(multipath_settings, set_up, tear_down)
+{
+	shell("printf 'dm-10|off\\ndm-0|on\\ndm-1|off\\n' >multipathd.maps");
+	AUDIT("/dev/mapper/lun");
+	expect(DISK_FINDING_ADVICE, "map lun queues I/O without limit", "no_path_retry 12");
+	AUDIT("/dev/mapper/fc");
+	expect(DISK_FINDING_ADVICE, "map fc fails I/O as soon as", "no_path_retry 12");
+	shell("echo 'dm-0|12 chk' >multipathd.maps");
+	AUDIT("/dev/mapper/lun", .timeout_us = 30 * SECOND);
+	expect(DISK_FINDING_ADVICE, "for 60 s when it has no path", "no_path_retry 3");
+	AUDIT("/dev/mapper/fc", .reservation = true);
+	expect(DISK_FINDING_NOT_READY, "does not manage map fc", "multipath -a 36002");
+
+	shell("printf 'multipaths {\\n multipath {\\n reservation_key 0x1\\n wwid \"36002\"\\n }\\n"
+	      "}\\n' >>files");
+	AUDIT("/dev/mapper/lun", .reservation = true);
+	assert_string_equal(found, "");
+	shell("sed -i s/36002/36001/ files");
+	AUDIT("/dev/mapper/lun", .reservation = true);
+	expect(DISK_FINDING_NOT_READY, "a fixed reservation_key", "section multipaths");
+	shell("cp multipathd.config files; sed -i 's/reservation_key/# &/' multipathd.config");
+	AUDIT("/dev/mapper/lun", .reservation = true);
+	expect(DISK_FINDING_NOT_READY, "has not loaded", "multipathd reconfigure");
+	shell("cp files good; cp multipathd.config files");
+	AUDIT("/dev/mapper/lun", .reservation = true);
+	expect(DISK_FINDING_NOT_READY, "no reservation_key", "section defaults");
+	AUDIT("/dev/mapper/lun");
+	assert_string_equal(found, "");
+
+	shell("cp good files; rm multipathd.maps");
+	AUDIT("/dev/mapper/lun", .reservation = true);
+	expect(DISK_FINDING_NOT_READY, "multipathd does not answer", "systemctl");
+}
+
+#define LVS "lvs.lv_name,lv_autoactivation,vg_autoactivation"
+
+TEST(logical_volumes, set_up, tear_down)
+{
+	AUDIT("/dev/san/data", .lvm = true);
+	assert_string_equal(found, "");
+	AUDIT("/dev/san/data");
+	expect(DISK_FINDING_ADVICE, "stays active on every node", "lvm = true");
+	AUDIT("/dev/san/dat", .lvm = true);
+	expect(DISK_FINDING_MISSING, "no logical volume dat", "lvs san");
+	shell("printf '  a-b|enabled|enabled\\n  data|enabled|enabled\\n' >" LVS);
+	AUDIT("/dev/mapper/my--san-a--b", .lvm = true);
+	expect(DISK_FINDING_ADVICE, "autoactivation", "vgchange --setautoactivation n my-san");
+	shell("echo 'auto_activation_volume_list=[\"root\",\"san2\"]' >list");
+	AUDIT("/dev/san/data", .lvm = true);
+	assert_string_equal(found, "");
+	shell("echo 'auto_activation_volume_list=\"san/data\"' >list; rm " LVS
+	      "; echo '  data' >lvs.lv_name");
+	AUDIT("/dev/san/data", .lvm = true);
+	expect(DISK_FINDING_ADVICE, "autoactivation", "lvm.conf");
+
+	shell("echo 'auto_activation_volume_list=[]' >list; echo '  /dev/sdc' >>vgs");
+	AUDIT("/dev/san/data", .lvm = true);
+	expect(DISK_FINDING_UNUSABLE, "uses sdc", "/dev/mapper/fc");
+	shell("echo '  [unknown]' >vgs");
+	AUDIT("/dev/san/data", .lvm = true);
+	expect(DISK_FINDING_NOT_READY, "physical volume of volume group san", "pvs");
+	shell("rm vgs");
+	AUDIT("/dev/san/data", .lvm = true);
+	expect(DISK_FINDING_MISSING, "volume group san", "vgs");
+}
+
+/* A tool that never answers, as LVM does when it reads a map that queues. */
+TEST(hanging_tools, set_up, tear_down)
+{
+	shell("rm vgs multipathd.maps; mkfifo vgs multipathd.maps");
+	AUDIT("/dev/san/data", .lvm = true, .tool_limit_us = SECOND / 10);
+	expect(DISK_FINDING_UNKNOWN, "LVM does not answer", "multipath -ll");
+	AUDIT("/dev/mapper/lun", .tool_limit_us = SECOND / 10);
+	expect(DISK_FINDING_ADVICE, "multipathd does not answer", "systemctl");
+}
+
+static struct config *load(const char *nodes, const char *keys)
+{
+	static struct config_report report;
+	struct config *config = NULL;
+	char text[1024];
+
+	(void)snprintf(
+		text, sizeof text,
+		"cluster = { name = \"node-c\"; };\n"
+		"nodes = ( { name = \"node-a\"; links = [ \"203.0.113.1\" ]; },\n"
+		"  { name = \"node-b\"; links = [ \"203.0.113.2\" ]; },\n"
+		"  { name = \"node-c\"; links = [ \"203.0.113.3\" ]; } );\n"
+		"groups = ( { name = \"g\"; nodes = [ %s ]; accept_split_brain_risk = true;\n"
+		"  resources = ( { type = \"disk\"; name = \"d\"; mount_point = \"/srv/d\";\n"
+		"    %s } ); } );\n",
+		nodes, keys);
+	assert_int_equal(config_load_text("test", text, &config, &report), 0);
+	return config;
+}
+
+/* A node whose storage is broken must not block a change that does not concern that storage. */
+TEST(apply_checks_only_changed_disks)
+{
+	static const struct {
+		const char *nodes, *keys, *node, *list;
+	} cases[] = {
+		{"\"node-a\", \"node-b\"", "device = \"/dev/v/x\"; stop_timeout = \"1m\";",
+		 "node-a", ""},
+		{"\"node-a\", \"node-b\"", "device = \"/dev/v/y\";", "node-a", ",0"},
+		{"\"node-a\", \"node-b\"", "device = \"/dev/v/y\";", "node-c", ""},
+		{"\"node-a\", \"node-b\"", "device = \"/dev/v/x\"; reservation = true;", "node-b",
+		 ",0"},
+		{"\"node-a\", \"node-b\"", "device = \"/dev/v/x\"; lvm = true;", "node-b", ",0"},
+		{"\"node-a\", \"node-c\"", "device = \"/dev/v/x\";", "node-c", ",0"},
+		{"\"node-a\", \"node-c\"", "device = \"/dev/v/x\";", "node-a", ""},
+	};
+	struct config *from = load("\"node-a\", \"node-b\"", "device = \"/dev/v/x\";");
+	char list[DISK_AUDIT_LIST_SIZE];
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct config *to = load(cases[i].nodes, cases[i].keys);
+
+		disk_audit_list_changes(from, to, cases[i].node, list);
+		assert_string_equal(list, cases[i].list);
+		(void)config_free(to);
+	}
+	(void)config_free(from);
+}
+
+/* The auditor is looked for beside the running program, so a copy of this test runs beside a fake
+ * one, which reports one finding of each kind. */
+TEST(severities, set_up, tear_down)
+{
+	static struct config_report report;
+	struct config *config;
+	char command[256];
+
+	if (!getenv("HF_AUDIT_COPY")) {
+		(void)snprintf(
+			command, sizeof command,
+			"cp /proc/%d/exe bin/copy\n"
+			"printf '#!/bin/sh\\nprintf \"%%%%s text\\\\n\" a \"?\" n m u' "
+			">bin/holdfast-disk\n"
+			"chmod +x bin/holdfast-disk\n"
+			"HF_AUDIT_COPY=1 bin/copy '*severities' >log 2>&1 || { cat log; false; }",
+			(int)getpid());
+		shell(command);
+		return;
+	}
+	config = load("\"node-a\", \"node-b\"", "device = \"/dev/x\";");
+	disk_audit_changes(config, "4", &report);
+	assert_int_equal(report.n, 0);
+	disk_audit_changes(config, "4,0", &report);
+	assert_int_equal(report.n, 5);
+	assert_int_equal(report.errors, 4);
+	assert_true(report.problem[0].warning);
+
+	report = (struct config_report){0};
+	disk_audit_all(config, &report); /* this machine is no node */
+	assert_int_equal(report.n, 5);
+	assert_int_equal(report.errors, 0);
+
+	report = (struct config_report){0};
+	assert_true(address_parse("127.0.0.1", &config->nodes[1].link[0]) >= 0);
+	disk_audit_all(config, &report);
+	assert_int_equal(report.errors, 2);
+	assert_false(report.problem[3].warning || report.problem[4].warning);
+	(void)config_free(config);
+}
