@@ -446,7 +446,7 @@ static bool verify_disks(struct work *w)
 {
 	const struct reserved_set set = reserved_set(w, &w->wanted->node);
 	const bool reserved = w->disks.n > 0, refreshed = reserved && w->wanted->lvm;
-	char ignored[MOUNT_WHY_SIZE], label[SYSFS_TEXT_SIZE];
+	char ignored[MOUNT_WHY_SIZE] = "", label[SYSFS_TEXT_SIZE];
 	struct reserve_disks below = {0};
 
 	if (reserve_add_disks(&below, w->device, reserved ? w->why : ignored) < 0)

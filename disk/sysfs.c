@@ -79,7 +79,9 @@ struct sysfs_list sysfs_list(const char *name, const char *directory)
 
 	(void)snprintf(path, sizeof path, SYSFS_BLOCK "%s/%s", name, directory);
 	list.n = scandir(path, &list.entry, is_visible, alphasort);
-	return list.n < 0 ? (struct sysfs_list){0} : list;
+	if (list.n < 0)
+		list = (struct sysfs_list){0};
+	return list;
 }
 
 void sysfs_list_free(const struct sysfs_list *list)

@@ -57,7 +57,7 @@ set_pvs() {
 # Like the real one, -ay keeps the table of an active volume.
 lvchange() {
 	[ "$1" != -ay ] || [ ! -e $B/data ] || return 0
-	read -r extents <extents
+	extents=$(cat extents)
 	[ -e "$B/$extents" ] || return 5
 	unmap data
 	[ "$1" != -an ] || return 0

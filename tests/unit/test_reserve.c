@@ -153,6 +153,18 @@ TEST(nonsense, setup)
 	}
 }
 
+/* Rule E34: a new disk gets the key that this node already has, and only while it has one. */
+TEST(extend, setup)
+{
+	struct reserve_node n = node(0, 0);
+
+	assert_int_equal(reserve_extend(&disk, "null", &n, why), RESERVE_TAKEN);
+	assert_int_equal(target.key[0], 0);
+	assert_int_equal(take(0, 7), RESERVE_DONE);
+	assert_int_equal(reserve_extend(&disk, "null", &n, why), RESERVE_DONE);
+	assert_int_equal(target.key[0], reserve_key("c", "n1", 7));
+}
+
 /* It is told before the failover that would need it. */
 TEST(unable, setup)
 {
