@@ -224,16 +224,23 @@ static enum reserve_result acquire(struct claim *claim)
 	return RESERVE_DONE;
 }
 
-/*
- * Rule E33. After a reboot this node's sessions have new identifiers, and the reservation may be
- * held under our key by a session that no longer exists. Preempting our own key moves it to a live
- * session without a gap. That also unregisters our other paths for a moment, so it is not done
- * while the disk is in use.
- */
-static enum reserve_result repair_paths(struct claim *claim)
+/* Preempting our own key removes the registrations of sessions that no longer exist, and moves the
+ * reservation to a live session without a gap. It also unregisters our other paths for a moment, so
+ * it is not done while the disk is in use. */
+static enum reserve_result register_afresh(struct claim *claim)
 {
 	const uint64_t key = own_key(claim->node);
 	const struct scsi_order preempt = {.action = SCSI_PREEMPT, .key = key, .other = key};
+
+	if (!disk_is_used(claim->name) && give(claim, preempt) < 0)
+		return RESERVE_FAILED;
+	return acquire(claim);
+}
+
+/* Rule E33. After a reboot this node's sessions have new identifiers, and a path may refuse writes
+ * although the disk lists our key for it. */
+static enum reserve_result repair_paths(struct claim *claim)
+{
 	char conflict[RESERVE_WHY_SIZE];
 
 	for (int i = 0; scsi_check_writes(claim->name, conflict) == -EBADE; i++) {
@@ -243,20 +250,35 @@ static enum reserve_result repair_paths(struct claim *claim)
 			return say_why(claim->why, RESERVE_WHY_SIZE, RESERVE_FAILED, "%s",
 				       conflict);
 		(void)fprintf(stderr, "%s; registering it again\n", conflict);
-		if (!disk_is_used(claim->name) && give(claim, preempt) < 0)
-			return RESERVE_FAILED;
-		result = acquire(claim);
+		result = register_afresh(claim);
 		if (result != RESERVE_DONE)
 			return result;
 	}
 	return RESERVE_DONE;
 }
 
+static unsigned int count_own_keys(const struct claim *claim)
+{
+	unsigned int n = 0;
+
+	for (size_t i = 0; i < claim->now.n; i++)
+		n += claim->now.key[i] == own_key(claim->node);
+	return n;
+}
+
 static enum reserve_result take(struct claim *claim)
 {
-	enum reserve_result result =
-		begin(claim) < 0 || is_stale(claim) ? RESERVE_FAILED : acquire(claim);
+	const unsigned int paths = disk_count_paths(claim->name);
+	enum reserve_result result;
+	bool was_registered;
 
+	if (begin(claim) < 0 || is_stale(claim))
+		return RESERVE_FAILED;
+	was_registered = count_own_keys(claim) > 0;
+	result = acquire(claim);
+	/* A stop cannot unregister the sessions from before a reboot, so they are removed now. */
+	if (result == RESERVE_DONE && was_registered && count_own_keys(claim) > (paths ? paths : 1))
+		result = register_afresh(claim);
 	return result == RESERVE_DONE ? repair_paths(claim) : result;
 }
 

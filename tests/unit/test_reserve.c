@@ -153,6 +153,20 @@ TEST(nonsense, setup)
 	}
 }
 
+/* After a reboot the node has a new session, while the old one holds the reservation under the same
+ * key. A stop could never release that one. */
+TEST(session_from_before_a_reboot, setup)
+{
+	struct reserve_node n = node(0, 7);
+
+	assert_int_equal(take(0, 7), RESERVE_DONE);
+	target.host = 3;
+	assert_int_equal(reserve_take(&disk, &n, why), RESERVE_DONE);
+	assert_true(has_it(3));
+	assert_int_equal(reserve_leave(&disk, &n, why), RESERVE_DONE);
+	assert_int_equal(target.holder, -1);
+}
+
 /* Rule E34: a new disk gets the key that this node already has, and only while it has one. */
 TEST(extend, setup)
 {
