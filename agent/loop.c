@@ -62,6 +62,7 @@ static void record(struct host *host, const struct event *event)
 {
 	record_add(&agent_of(host)->records, event);
 	network_note_event(&agent_of(host)->network, event);
+	storage_note_event(&agent_of(host)->obstacles.storage, event);
 }
 
 static void post(struct host *host, const struct core_event *event)
@@ -77,6 +78,7 @@ static void heard(const struct event_record *record, void *userdata)
 
 	obstacles_note(&agent->obstacles, &event);
 	network_hear_event(&agent->network, &event);
+	storage_hear_event(&agent->obstacles.storage, &event);
 	board_heard(&agent->api, &event, record);
 }
 
@@ -459,7 +461,7 @@ static void step_settle(struct agent *agent)
 	step_queued(agent);
 	serve_overdue(agent);
 	now = clock_boot();
-	if (agent->resources_changed)
+	if (agent->resources_changed || agent->obstacles.storage.pause_changed)
 		resource_watch(agent);
 	if (agent->peers_changed)
 		refresh_peers(agent, now);

@@ -177,15 +177,20 @@ void resource_watch(struct agent *agent)
 {
 	const struct config *config = agent->host.config;
 
-	agent->resources_changed = false;
+	agent->resources_changed = agent->obstacles.storage.pause_changed = false;
 	if (agent->kernel.retains)
 		kernel_prune(&agent->kernel, agent->resources);
-	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (config->resources[i].type->asked && !config->resources[i].everywhere)
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+		uint8_t state = core_resource_state(agent->host.core, i, agent->host.self);
+
+		/* A check that waits for a path would time out, and cause a restart (rule E21). */
+		if (r->type->asked && !r->everywhere)
 			monitor_order(agent->monitors, monitor_of_resource(config, i),
-				      core_resource_state(agent->host.core, i, agent->host.self) ==
-					      RESOURCE_ONLINE,
+				      state == RESOURCE_ONLINE &&
+					      !agent->obstacles.storage.paused[r->group],
 				      false);
+	}
 }
 
 static bool is_listed(const struct agent *agent, uint16_t group)

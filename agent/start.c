@@ -488,6 +488,7 @@ static void give_host(struct agent *agent)
 	agent->kernel.host = agent->ports.host = agent->stages.host = agent->roles.host = host;
 	agent->obstacles.host = agent->obstacles.missing.host = agent->obstacles.conflicts.host =
 		host;
+	storage_init(&agent->obstacles.storage, host, &agent->obstacles.look_at);
 	agent->obstacles.kernel = agent->obstacles.conflicts.kernel = &agent->kernel;
 	agent->watchdog.host = agent->power.host = agent->records.host = host;
 	agent->power.watchdog = &agent->watchdog;
@@ -547,6 +548,7 @@ struct agent *agent_free(struct agent *agent)
 	agent->etcd = etcd_link_free(agent->etcd);
 	agent->arbiters = arbiters_free(agent->arbiters);
 	agent->disk = disk_link_free(agent->disk);
+	storage_done(&agent->obstacles.storage);
 	agent->volumes = volumes_free(agent->volumes, agent->left);
 	agent->databases = databases_free(agent->databases);
 	agent->resources = resources_free(agent->resources);

@@ -419,6 +419,10 @@ bool group_busy(const struct core *c, uint16_t group);
 /* Rule G16, of this node. */
 void group_obstacle(struct core *c, const struct core_event *event);
 
+/* ---- storage.c: an owner without a path to its disk (rules E21 to E23) ---- */
+void storage_report(struct core *c, const struct core_event *event);
+void storage_step(struct core *c);
+
 /* ---- recover.c: what follows a monitor's error ---- */
 void recover_step(struct core *c);
 /* The monitor does not check for a while, since its target is being recovered (rules M1, M3). */

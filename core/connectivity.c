@@ -236,6 +236,7 @@ void connectivity_step(struct core *c)
 	struct connectivity_state *s = &c->connectivity;
 	uint8_t summary;
 
+	s->own.checks_paths = true;
 	s->own.arbiter = (uint8_t)judge_arbiter(c);
 	judge_groups(c);
 	judge_lease(c);

@@ -240,6 +240,9 @@ static bool take_resource_event(struct core *c, const struct core_event *event)
 	case CORE_EVENT_OBSTACLE:
 		group_obstacle(c, event);
 		break;
+	case CORE_EVENT_STORAGE:
+		storage_report(c, event);
+		break;
 	case CORE_EVENT_FOUND:
 		found_note(c, event);
 		break;
@@ -347,6 +350,7 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 		place_step(c);
 		forget_step(c);
 		fence_step(c);
+		storage_step(c);
 		group_step(c);
 		monitor_step(c);
 		persist_step(c);

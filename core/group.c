@@ -316,13 +316,15 @@ static void forget_failure(struct core *c, uint16_t group)
 	}
 }
 
-/* The worst of what the daemon has found and of what the core knows itself (rules G30, A24). */
+/* The worst of what the daemon has found and of what the core knows itself (G30, E21, A24). */
 static uint8_t obstacle_of(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups[group];
 
 	if (found_in_use(c, group))
 		return OBSTACLE_IN_USE;
+	if (g->storage.access)
+		return OBSTACLE_MISSING;
 	return g->cut_off && g->obstacle < OBSTACLE_LINK ? (uint8_t)OBSTACLE_LINK : g->obstacle;
 }
 
@@ -793,6 +795,8 @@ static void drive_up(struct core *c, uint16_t group)
 	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
 		if (c->resources[i].stop)
 			drive_down_one(c, g, i);
+	if (g->storage.access) /* a restart would fail the I/O that waits for a path (rule E21) */
+		return;
 	if (!survive_failures(c, group))
 		return;
 	if (g->restarting)
@@ -817,7 +821,7 @@ static void end_restart(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups[group];
 
-	if (!g->restarting || group_busy(c, group))
+	if (!g->restarting || group_busy(c, group) || g->storage.access)
 		return;
 	g->restarting = false;
 	for (uint16_t i = g->first; i < g->first + g->n; i++)

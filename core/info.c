@@ -259,6 +259,7 @@ void core_group_info(const struct core *c, uint16_t group, ha_time now, struct c
 		.waits_node = NODE_NONE,
 		.answered_by = "",
 		.local_obstacle = c->groups[group].obstacle,
+		.storage_access = c->groups[group].storage.access,
 	};
 	if (is_coordinator(c) && row->wanted == WANTED_ONLINE && holder == NODE_NONE)
 		ret->may_run_on = c->groups[group].may_run_on;

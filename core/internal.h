@@ -93,6 +93,8 @@ struct peer {
 	uint64_t fenced_incarnation;
 	ha_time fenced_at;  /* it was off at some time since then; ZERO: unknown when */
 	ha_time life_since; /* when `head.incarnation` was first verified */
+	/* when it last stopped reporting OBSTACLE_MISSING for any group (rule E22) */
+	ha_time obstacle_ended;
 
 	uint64_t actual_digest; /* of our copy of its rows below */
 	bool actual_stale;	/* the digest must be computed again */
@@ -208,6 +210,16 @@ struct damper {
 	ha_time at; /* last; ZERO: never */
 };
 
+/* Rules E21 to E23: this node has no path to a disk that the group uses here. */
+struct storage_loss {
+	uint8_t access;	  /* enum storage_access; if it is 0, only `gave_up` is valid */
+	bool extended;	  /* `earliest` was postponed for a path that answers again */
+	bool wait_logged; /* EVENT_STORAGE_WAIT */
+	bool gave_up;	  /* the group's failure on this node is due to the loss */
+	ha_time since;	  /* the disk last answered */
+	ha_time earliest; /* the group is not handed over before this time */
+};
+
 struct group {
 	uint8_t state;	 /* enum group_state */
 	bool run;	 /* the goal: running here */
@@ -249,6 +261,7 @@ struct group {
 	ha_time retry_at;      /* the next one; ZERO: it does not wait for it */
 	ha_time wait_since, stop_wait_since;
 	struct question ask;
+	struct storage_loss storage;
 };
 
 struct monitor {

@@ -256,6 +256,10 @@ static uint8_t loss_cause(const struct core *c, uint16_t group)
 	/* the group has failed there; if a final action halted it, no other node gets it (G14) */
 	if (c->peers[owner].groups[group].halted)
 		return CAUSE_NONE;
+	/* a lost disk is no failure of the group, and does not count as one (E23) */
+	if (c->peers[owner].groups[group].by_monitor && !c->cfg.groups[group].failover_manual &&
+	    c->peers[owner].groups[group].obstacle == OBSTACLE_MISSING)
+		return CAUSE_LINK;
 	return c->peers[owner].groups[group].by_monitor ? CAUSE_MONITOR : CAUSE_FAILURE;
 }
 

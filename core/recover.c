@@ -32,7 +32,7 @@ static bool group_active(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups[group];
 
-	return g->run && g->state == GROUP_ONLINE && !g->restarting;
+	return g->run && g->state == GROUP_ONLINE && !g->restarting && !g->storage.access;
 }
 
 static bool any_group_active(const struct core *c)
@@ -66,6 +66,12 @@ static bool any_restarting(const struct core *c)
 	return false;
 }
 
+/* Rule E21: a check that fails for want of a disk must not restart the group. */
+static bool lacks_storage(const struct core *c, uint16_t group)
+{
+	return c->groups[group].run && c->groups[group].storage.access;
+}
+
 bool recover_pauses(const struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
@@ -74,7 +80,7 @@ bool recover_pauses(const struct core *c, uint16_t monitor)
 	if (c->monitors[monitor].acting)
 		return true;
 	if (group != UINT16_MAX)
-		return c->groups[group].restarting;
+		return c->groups[group].restarting || lacks_storage(c, group);
 	return cfg->recovery == RECOVER_NODE && any_restarting(c);
 }
 

@@ -329,6 +329,8 @@ static void take_group(struct core *c, struct peer *p, uint16_t group,
 		else
 			*let_go = HA_TIME_ZERO;
 	}
+	if (was->obstacle == OBSTACLE_MISSING && is->obstacle != OBSTACLE_MISSING)
+		p->obstacle_ended = c->now;
 	p->groups[group] = *is;
 }
 

@@ -4,6 +4,7 @@
 #include "disk/audit.h"
 #include "disk/quorum.h"
 #include "disk/mount.h"
+#include "disk/paths.h"
 
 #include "include/disk.h"
 #include "util/log.h"
@@ -36,6 +37,9 @@ static const char usage[] =
 	"       holdfast-disk changes FORMER\n"
 	"Waits until other disks are mounted on this node than FORMER tells, and prints the next\n"
 	"one.\n"
+	"\n"
+	"       holdfast-disk paths NUMBER:FLAGS:DEVICE...\n"
+	"Reports the paths to these devices to holdfastd, which is at its standard input.\n"
 	"\n"
 	"       holdfast-disk quorum NAME=VALUE...\n"
 	"Reads and writes the quorum disk for holdfastd, which is at its standard input.\n"
@@ -395,6 +399,8 @@ int main(int argc, char **argv)
 		r = work_on_quorum(argv + 2);
 	else if (argc > 1 && strcmp(argv[1], "audit") == 0)
 		r = work_on_audit(argv + 2);
+	else if (argc > 2 && strcmp(argv[1], "paths") == 0)
+		r = paths_serve(argv + 2, STDIN_FILENO);
 	else if (argc == 3 && strcmp(argv[1], "changes") == 0)
 		r = changes_wait(argv[2]) < 0 ? DISK_FAILED : 0;
 	else if (argc > 1 && is_by_hand(argv[1]))

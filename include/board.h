@@ -78,6 +78,13 @@ struct fence_summary {
 	char on_failure[FENCE_TEXT]; /* why it could not be switched on again from here; or "" */
 };
 
+/* What a node has reported about its paths to shared disks (docs/storage-paths.md, E20). */
+#define NODE_DISKS_MAX 32 /* beyond this number, disks with failed paths are preferred */
+struct node_storage {
+	struct disk_paths disks[NODE_DISKS_MAX];
+	char problem[EVENT_TEXT_SIZE]; /* "": none */
+};
+
 struct board_node {
 	char no_commands[BOARD_TEXT_SIZE]; /* why commands do not reach it; "": they do */
 	bool off_disk;			   /* a member that has not written to the quorum disk */
@@ -86,6 +93,7 @@ struct board_node {
 	struct fence_summary fence;
 	struct hb_link_stats links[LINKS_MAX]; /* as of `links_at` */
 	struct network_problems network;
+	struct node_storage storage;
 };
 
 enum fence_device_state { FENCE_DEVICE_UNKNOWN, FENCE_DEVICE_NORMAL, FENCE_DEVICE_ERROR };

@@ -75,7 +75,7 @@ enum intent_cause {
 	CAUSE_RESTART,	/* stopped and started in place, by the recovery of a monitor */
 	CAUSE_GATE,	/* a monitor forbids the group on that node (rule M8) */
 	CAUSE_TOGETHER, /* groups that share their node go or stop with each other (rule G21) */
-	CAUSE_LINK,	/* clients do not reach it there (rule G16) */
+	CAUSE_LINK,	/* clients do not reach it there (G16), or it has lost its disk (E23) */
 	CAUSE_SITE,	/* another site is active (docs/sites.md) */
 	CAUSE_CHANGE,	/* what it consists of has changed (rule C7) */
 	CAUSE_COUNT_
@@ -461,14 +461,15 @@ struct connectivity {
 	uint8_t loss_percent; /* of its recent pings to the best arbiter */
 	bool starved;	      /* grants arrive too late for a lease, or did recently (rule L21) */
 	uint16_t delay_ms;    /* the round trip that starves it; saturates */
+	bool checks_paths;    /* its version reports lost paths to disks (rule E22) */
 };
 
 /* The report travels in `age_us` of the sender's own entry, where older versions send 0 and which
- * they never read (docs/wire.md). Bits 3 to 7 and 15 are reserved, and ignored on receipt. */
+ * they never read (docs/wire.md). Bits 4 to 7 and 15 are reserved, and ignored on receipt. */
 static inline uint32_t connectivity_pack(struct connectivity report)
 {
 	return (uint32_t)report.delay_ms << 16 | (uint32_t)report.loss_percent << 8 |
-	       (uint32_t)report.starved << 2 | report.arbiter;
+	       (uint32_t)report.checks_paths << 3 | (uint32_t)report.starved << 2 | report.arbiter;
 }
 
 static inline struct connectivity vector_connectivity(const struct vector_head *head)
@@ -477,6 +478,7 @@ static inline struct connectivity vector_connectivity(const struct vector_head *
 
 	return (struct connectivity){.arbiter = bits & 3,
 				     .starved = bits >> 2 & 1,
+				     .checks_paths = bits >> 3 & 1,
 				     .loss_percent = bits >> 8 & 0x7f,
 				     .delay_ms = (uint16_t)(bits >> 16)};
 }

@@ -43,7 +43,15 @@ enum core_event_type {
 	CORE_EVENT_STAY_STOPPED, /* first of all: stay stopped, as the killed agent was (O4) */
 	CORE_EVENT_WAS_ALONE,	 /* at a cold start: the last daemon ran without its peer (K16a) */
 	CORE_EVENT_MACS,	 /* with which this node answers for floating IPs (rule A8) */
+	CORE_EVENT_STORAGE,	 /* whether the disks that a group uses here have a path (E21) */
 	CORE_EVENT_TYPE_COUNT_
+};
+
+enum storage_access {
+	STORAGE_AVAILABLE,  /* or not in use, or not known */
+	STORAGE_LOST,	    /* a disk has no working path */
+	STORAGE_RECOVERING, /* a path answers, but its multipath map does not use it yet */
+	STORAGE_ACCESS_COUNT_
 };
 
 enum resource_result {
@@ -165,6 +173,11 @@ struct core_event {
 			uint64_t unreached_us; /* how long clients could not reach it here, or 0 */
 			const char *text;      /* what it is, or NULL */
 		} obstacle;
+		struct {
+			uint16_t group;
+			uint8_t access;	    /* enum storage_access */
+			uint64_t silent_us; /* since the lost disk last answered */
+		} storage;
 		struct {
 			ha_time asked;	      /* when the question was sent that was answered */
 			uint8_t loss_percent; /* of the recent pings to the best arbiter */
@@ -572,6 +585,7 @@ struct core_group_info {
 	node_mask shut_out;	     /* by its gates (rule M8) */
 	uint8_t obstacle[NODES_MAX]; /* enum group_obstacle, of members and self */
 	uint8_t local_obstacle;	     /* as of the last CORE_EVENT_OBSTACLE */
+	uint8_t storage_access;	     /* as of the last CORE_EVENT_STORAGE */
 };
 const char *group_obstacle_to_string(enum group_obstacle obstacle);
 /* For people, between "group web " and " on n2". */

@@ -21,4 +21,22 @@ enum disk_finding {
 	DISK_FINDING_UNUSABLE = 'u',  /* the device exists, but a start can never succeed */
 };
 
+/*
+ * `holdfast-disk paths TARGET...` checks the paths to shared disks (docs/storage-paths.md, E20). A
+ * TARGET is NUMBER:FLAGS:DEVICE, with the flags l (logical volume) and r (reservation). Once a
+ * second it sends a report to its standard input, a SOCK_SEQPACKET, with these lines:
+ *
+ *   disk ID WORKING TOTAL NAME       the paths to one disk
+ *   lost NUMBER MILLISECONDS TEXT    a disk of the target has no working path, and last answered
+ *                                    so long ago
+ *   recovering NUMBER MILLISECONDS TEXT   the same, but a path answers that is not in use yet
+ *   silent NUMBER TEXT               no path answers promptly, so a start would wait
+ *   blocked NUMBER TEXT              a start would fail for another reason
+ *   warning NUMBER TEXT              a problem that does not prevent a start
+ *
+ * The receiver ignores lines that it does not know, because an upgrade replaces the program first.
+ */
+#define DISK_PATHS_REPORT_SIZE 65536
+#define DISK_PATHS_DISKS_MAX   256
+
 #endif

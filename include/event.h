@@ -241,6 +241,22 @@ enum event_id {
 	EVENT_DATABASE_WAITS = 853,
 	EVENT_DATABASE_PROBLEM = 860,
 	EVENT_DATABASE_WORKS = 861,
+	/* paths to shared disks (docs/storage-paths.md) */
+	EVENT_DISK_PATHS = 870,
+	EVENT_DISK_PATHS_FAILED = 871,
+	EVENT_STORAGE_PROBLEM = 872,
+	EVENT_STORAGE_RESTORED = 873,
+	EVENT_STORAGE_HANDOVER = 874,
+	EVENT_STORAGE_WAIT = 875,
+};
+
+/* The contents of EVENT_DISK_PATHS and EVENT_DISK_PATHS_FAILED. */
+#define DISK_PATHS_NAME_SIZE 40
+struct disk_paths {
+	uint32_t id; /* a hash of the WWID, so the same on all nodes */
+	uint8_t working;
+	uint8_t total; /* 0: the entry is unused */
+	char name[DISK_PATHS_NAME_SIZE];
 };
 
 /* What a node can find wrong with its own network. The numbers are stored in events. */

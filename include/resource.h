@@ -86,6 +86,11 @@ struct resource_order {
 #define RESOURCE_DONE	   1 /* there is nothing to wait for: no answer follows */
 #define RESOURCE_NEED_SIZE 300
 
+struct shared_disk {
+	char device[RESOURCE_NEED_SIZE]; /* a path in /dev */
+	bool lvm, reservation;
+};
+
 struct resource_type {
 	const char *name; /* in the file: type = "fip" */
 
@@ -101,6 +106,9 @@ struct resource_type {
 	 * IPs: the network). */
 	bool (*need)(const struct resource_config *resource, unsigned int i,
 		     char ret[static RESOURCE_NEED_SIZE]);
+
+	/* The shared disk whose paths are checked (docs/storage-paths.md). False, or NULL: none. */
+	bool (*shared_disk)(const struct resource_config *resource, struct shared_disk *ret);
 
 	/* What may be left of it on a node that has lost it cannot harm who has it next (rules E5,
 	 * U10). NULL: it may. */

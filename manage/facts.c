@@ -105,6 +105,9 @@ static void collect_node(const struct question *q, uint8_t n, const struct core_
 
 		fact->network[kind] = *text ? text : NULL;
 	}
+	fact->disks = q->board->nodes[n].storage.disks;
+	fact->n_disks = NODE_DISKS_MAX;
+	fact->storage_problem = q->board->nodes[n].storage.problem;
 	collect_links(q, n);
 	collect_strange(q, n);
 }

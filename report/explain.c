@@ -854,7 +854,7 @@ static int64_t find_isolation(const struct story *s)
 	return first;
 }
 
-/* The newest word that clients do not reach the group where it ran. */
+/* The newest word that clients do not reach the group where it ran, or that it lost its disk. */
 static const struct event_record *find_cut(const struct story *s)
 {
 	const struct event_record *cut = NULL;
@@ -863,7 +863,8 @@ static const struct event_record *find_cut(const struct story *s)
 	for (size_t i = 0; i < s->source->n; i++) {
 		const struct event_record *r = &s->source->records[i];
 
-		if (r->event.id == EVENT_GROUP_OBSTACLE && r->event.arg[0] == OBSTACLE_LINK &&
+		if ((is_about_link(r, EVENT_GROUP_OBSTACLE) ||
+		     r->event.id == EVENT_STORAGE_HANDOVER) &&
 		    r->event.group == s->group && r->event.origin == s->lost &&
 		    explain_clock_at(&s->clock, r, &at) && at <= anchor + SLACK_US &&
 		    at > anchor - LOOK_BACK_US)
@@ -1079,7 +1080,9 @@ static void add_steps(const struct story *s, struct explain *x)
 		const char *name = event_name(s->source->names, NAMED_NODE, s->lost);
 
 		(void)snprintf(what, sizeof what, "last %s %s",
-			       s->silent ? "heartbeat from" : "link of clients to",
+			       s->silent				    ? "heartbeat from"
+			       : s->cut->event.id == EVENT_STORAGE_HANDOVER ? "reply of the disk to"
+									    : "link of clients to",
 			       name ? name : "?");
 		story_add_step(x, s->silent ? s->silent : s->cut,
 			       s->silent ? story_last_heartbeat(&s->silent->event)

@@ -76,6 +76,8 @@ static const struct story_event events[] = {
 	{EVENT_GROUP_FAILOVER_LIMIT, "failover_limit reached", PART_OF_GROUP, true},
 	{EVENT_GROUP_OBSTACLE, "group cannot run there", PART_OF_GROUP, true},
 	{EVENT_GROUP_CLEAR, "group can run there again", PART_OF_GROUP, false},
+	{EVENT_STORAGE_HANDOVER, "no path to the disk, another node has one", PART_OF_GROUP, true},
+	{EVENT_STORAGE_WAIT, "no path to the disk, waiting", PART_OF_GROUP, false},
 	{EVENT_DISK_IN_USE, "disk in use by others", PART_OF_GROUP, false},
 	{EVENT_DISK_FREE, "disk no longer in use by others", PART_OF_GROUP, false},
 	{EVENT_REQUEST_ANSWERED, "command answered", PART_OF_GROUP, false},
@@ -395,6 +397,8 @@ void story_title(const struct story *s, struct explain *x)
 	for (size_t i = 0; i < x->n_steps && from; i++)
 		if (x->steps[i].record->event.id == EVENT_NODE_STALL_EXPIRED)
 			(void)snprintf(why, sizeof why, ": holdfastd on %s did not respond", from);
+	if (s->cut && s->cut->event.id == EVENT_STORAGE_HANDOVER)
+		(void)snprintf(why, sizeof why, ": its node had no path to its disk");
 	if (from && s->lost == s->owner) { /* nobody else could have it meanwhile */
 		verb = "started again";
 		from = NULL;

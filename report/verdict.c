@@ -66,6 +66,8 @@ static enum group_service of_running(const struct verdict_facts *f, const struct
 
 	if (obstacle == OBSTACLE_LINK) /* rule G16 */
 		return SERVICE_UNREACHED;
+	if (obstacle == OBSTACLE_MISSING) /* it waits for a path to its disk (rule E21) */
+		return SERVICE_UNKNOWN;
 	if (g->n_stopped && g->n_stopped == g->n_resources)
 		return SERVICE_STOPPED;
 	if (obstacle == OBSTACLE_FULL)
@@ -359,6 +361,10 @@ static void check_group(const struct verdict_facts *f, const struct verdict_grou
 			"then: holdfast group start %s",
 			g->name, g->failure ? " (" : "", g->failure ?: "", g->failure ? ")" : "",
 			g->name);
+	else if ((g->state == GROUP_ONLINE || g->state == GROUP_STARTING) &&
+		 g->current < f->n_nodes && g->obstacle[g->current] == OBSTACLE_MISSING)
+		verdict_add(v, "group %s waits on %s: %s", g->name, f->nodes[g->current].name,
+			    g->obstacle_text[g->current] ?: "a disk has no working path");
 	else if (g->state == GROUP_ONLINE && g->current < f->n_nodes)
 		verdict_add(v, "clients cannot reach group %s on %s%s%s", g->name,
 			    f->nodes[g->current].name, g->obstacle_text[g->current] ? ": " : "",
@@ -550,6 +556,8 @@ static void check_obstacles(const struct verdict_facts *f, const struct verdict_
 	for (uint8_t n = 0; g->wanted && n < f->n_nodes; n++) {
 		if (!f->nodes[n].member || g->obstacle[n] == OBSTACLE_NONE ||
 		    g->obstacle[n] == OBSTACLE_IN_USE || /* so has check_in_use() */
+		    (n == g->current && g->state == GROUP_ONLINE &&
+		     g->obstacle[n] == OBSTACLE_MISSING) ||
 		    (n == g->current && g->obstacle[n] == OBSTACLE_LINK)) /* and check_group() */
 			continue;
 		verdict_worse(v, VERDICT_DEGRADED, "group %s %s on %s%s%s", g->name,
@@ -669,6 +677,7 @@ void verdict_judge(const struct verdict_facts *facts, struct verdict *ret)
 		check_obstacles(facts, &facts->groups[g], ret);
 		check_blind_monitor(&facts->groups[g], ret);
 	}
+	verdict_check_storage(facts, ret);
 	verdict_check_fencing(facts, ret);
 	verdict_check_monitors(facts, ret);
 	write_text(facts, ret);

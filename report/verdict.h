@@ -59,6 +59,9 @@ struct verdict_node {
 	bool lacks_lease;
 	uint64_t delay_us;
 	const char *network[NETWORK_PROBLEM_COUNT_]; /* by its own report; NULL: no such problem */
+	const struct disk_paths *disks; /* by its own report; may have unused entries */
+	uint8_t n_disks;
+	const char *storage_problem; /* NULL or "": none */
 	/* docs/fencing.md */
 	uint8_t fence_check;	      /* enum fence_check, over all members */
 	uint8_t fence_state;	      /* enum fence_state, of an order to fence it */
@@ -230,6 +233,8 @@ void verdict_check_quorum(const struct verdict_facts *facts, struct verdict *ver
 void verdict_check_nodes(const struct verdict_facts *facts, struct verdict *verdict);
 /* Nodes that do not reach the arbiter, or whose heartbeats are too slow for a lease. */
 void verdict_check_connectivity(const struct verdict_facts *facts, struct verdict *verdict);
+/* Failed or missing paths to shared disks, and other storage problems of nodes. */
+void verdict_check_storage(const struct verdict_facts *facts, struct verdict *verdict);
 void verdict_check_stalled(const struct verdict_node *node, struct verdict *verdict);
 /* Something shows that it has power, though it is not heard. */
 bool verdict_is_alive(const struct verdict_node *node);

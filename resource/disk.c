@@ -213,25 +213,34 @@ static bool lets_go(const struct resource_config *r)
 	return own->reservation || disk_on_volume(own);
 }
 
-/* A node needs the device; but not a logical volume, which shows only where it is active. */
-static bool need(const struct resource_config *r, unsigned int i,
-		 char ret[static RESOURCE_NEED_SIZE])
+static bool shared_disk(const struct resource_config *r, struct shared_disk *ret)
 {
 	const struct disk_own *own = r->own;
 
-	if (i > 0 || own->lvm || disk_on_volume(own))
-		return false;
+	*ret = (struct shared_disk){.lvm = own->lvm, .reservation = own->reservation};
+	(void)snprintf(ret->device, sizeof ret->device, "%s", own->device);
 	for (size_t k = 0; k < sizeof tags / sizeof *tags; k++) {
 		size_t n = strlen(tags[k].tag);
 
 		if (strncmp(own->device, tags[k].tag, n) != 0)
 			continue;
-		n = (size_t)snprintf(ret, RESOURCE_NEED_SIZE, "device /dev/disk/%s/",
+		n = (size_t)snprintf(ret->device, sizeof ret->device, "/dev/disk/%s/",
 				     tags[k].folder);
-		print_label(own->device + strlen(tags[k].tag), ret + n, RESOURCE_NEED_SIZE - n);
-		return true;
+		print_label(own->device + strlen(tags[k].tag), ret->device + n,
+			    sizeof ret->device - n);
 	}
-	(void)snprintf(ret, RESOURCE_NEED_SIZE, "device %s", own->device);
+	return !disk_on_volume(own);
+}
+
+/* A node needs the device; but not a logical volume, which shows only where it is active. */
+static bool need(const struct resource_config *r, unsigned int i,
+		 char ret[static RESOURCE_NEED_SIZE])
+{
+	struct shared_disk disk;
+
+	if (i > 0 || !shared_disk(r, &disk) || disk.lvm)
+		return false;
+	(void)snprintf(ret, RESOURCE_NEED_SIZE, "device %.290s", disk.device);
 	return true;
 }
 
@@ -353,6 +362,7 @@ const struct resource_type resource_disk = {
 	.check = check,
 	.lets_go = lets_go,
 	.need = need,
+	.shared_disk = shared_disk,
 	.run = run,
 	.cannot = {"cannot run " DISK_PROGRAM, "cannot run " DISK_PROGRAM},
 	.kill = resources_end_program,

@@ -166,6 +166,9 @@ static inline bool event_ok(const struct hb_limits *limits, const struct core_ev
 	case CORE_EVENT_OBSTACLE:
 		return e->obstacle.group < limits->n_groups &&
 		       e->obstacle.obstacle < OBSTACLE_COUNT_;
+	case CORE_EVENT_STORAGE:
+		return e->storage.group < limits->n_groups &&
+		       e->storage.access < STORAGE_ACCESS_COUNT_;
 	case CORE_EVENT_FOUND:
 		return e->found.resource < limits->n_resources && e->found.found <= FOUND_STANDBY;
 	case CORE_EVENT_DISK:

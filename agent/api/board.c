@@ -279,6 +279,7 @@ static void write_nodes(const struct api *api, ha_time now, struct board *b)
 			api->off_disk_since[n].us && ha_time_since(now, api->off_disk_since[n]) >=
 							     config->quorum_disk.timeout_us;
 		b->nodes[n].network = api->network->nodes[n];
+		b->nodes[n].storage = api->obstacles->storage.nodes[n];
 		write_fence_failure(api, config->nodes[n].name, &b->nodes[n]);
 		fencing_summary(api->fencing, n, &b->nodes[n].fence);
 	}

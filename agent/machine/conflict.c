@@ -155,11 +155,15 @@ bool conflicts_answered(struct conflicts *c, const struct core_event *event)
 {
 	uint16_t group = (uint16_t)event->asked.operation;
 	ha_time now = clock_boot();
+	struct core_group_info info;
 	bool gone;
 
 	if (event->type != CORE_EVENT_ASKED || !(event->asked.operation & AWAIT_BIT))
 		return false;
 	if (group >= c->host->config->n_groups || event->asked.result == ASKED_UNCONFIRMED)
+		return true;
+	core_group_info(c->host->core, group, now, &info);
+	if (info.local_obstacle == OBSTACLE_MISSING) /* the event below would clear that too */
 		return true;
 	gone = c->taken[group] && event->asked.result == ASKED_NOBODY;
 	c->taken[group] = event->asked.result == ASKED_ANSWERED;

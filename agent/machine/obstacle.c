@@ -227,6 +227,8 @@ static void look_at_group(struct obstacles *o, uint16_t g, ha_time now)
 			continue;
 		if (r->fip)
 			look_at_address(o, i, here, now, &finding);
+		else if (storage_obstacle(&o->storage, i, here))
+			note(&finding, OBSTACLE_MISSING, storage_obstacle(&o->storage, i, here));
 		else if (!here && resources_instance_problem(o->conflicts.resources, i))
 			note_instance(o, i, &finding);
 		else if (missing_text(&o->missing, i, here))
@@ -265,6 +267,7 @@ void obstacles_look(struct obstacles *o)
 
 	o->look_at = HA_TIME_NEVER;
 	missing_look(&o->missing, now);
+	storage_check(&o->storage, now);
 	conflicts_look(&o->conflicts);
 	for (uint16_t g = 0; g < o->host->config->n_groups; g++)
 		look_at_group(o, g, now);
@@ -284,6 +287,7 @@ void obstacles_recall(struct obstacles *o, struct store *store)
 		struct event event = names_now(record, o->host->config);
 
 		obstacles_note(o, &event);
+		storage_hear_event(&o->storage, &event);
 	}
 }
 
@@ -294,6 +298,7 @@ void obstacles_reload(struct obstacles *o)
 	memset(o->said, 0, sizeof o->said);
 	o->told = false;
 	conflicts_reload(&o->conflicts);
+	storage_reload(&o->storage);
 	memset(o->missing.text, 0, sizeof o->missing.text);
 	o->missing.look_at = HA_TIME_ZERO;
 }

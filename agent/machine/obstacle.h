@@ -7,6 +7,7 @@
 #include "agent/machine/conflict.h"
 #include "agent/machine/kernel.h"
 #include "agent/machine/missing.h"
+#include "agent/machine/storage.h"
 #include "include/board.h"
 #include "include/store.h"
 
@@ -24,6 +25,7 @@ struct obstacles {
 	const struct kernel_path *kernel;
 	const char *watchdog_error; /* why the watchdog cannot be trusted; "" if it can */
 	struct missing missing;
+	struct storage storage;
 	struct conflicts conflicts;
 	bool told;			   /* ours, since groups have their present numbers */
 	struct reach reach[RESOURCES_MAX]; /* by resource */

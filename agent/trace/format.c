@@ -428,6 +428,7 @@ static const struct {
 	HAS(FENCE_CHECK, fence_check.unverified), HAS(FENCE_CHECK, fence_check.text),
 	HAS(OBSTACLE, obstacle.group), HAS(OBSTACLE, obstacle.obstacle),
 	HAS(OBSTACLE, obstacle.unreached_us), HAS(OBSTACLE, obstacle.text),
+	HAS(STORAGE, storage.group), HAS(STORAGE, storage.access), HAS(STORAGE, storage.silent_us),
 	HAS(FOUND, found.resource), HAS(FOUND, found.found), HAS(FOUND, found.text),
 	HAS(ARBITER, arbiter.asked), HAS(ARBITER, arbiter.operation),
 	HAS(ARBITER, arbiter.loss_percent),

@@ -712,6 +712,24 @@ static const struct event_info rows[] = {
 	 "database {resource} has a problem on {node}{text}. Holdfast tries again by itself"},
 	{EVENT_DATABASE_WORKS, EVENT_NOTICE, "database-works", {NULL},
 	 "the problem of database {resource} on {node} is over{text}"},
+	/* ---- paths to shared disks ---- */
+	{EVENT_DISK_PATHS, EVENT_INFO, "disk-paths",
+	 {"working paths", "paths; 0 if the disk is no longer checked", "identity of the disk"},
+	 "{origin} has {0} working {0?paths|path|paths} to disk{named}"},
+	{EVENT_DISK_PATHS_FAILED, EVENT_WARNING, "disk-paths-failed",
+	 {"working paths", "paths", "identity of the disk"},
+	 "{origin} has {0} of {1} {1?paths|path|paths} to disk{named}. Check there: multipath -ll"},
+	{EVENT_STORAGE_PROBLEM, EVENT_WARNING, "storage-problem", {NULL},
+	 "{origin} has a storage problem{text}"},
+	{EVENT_STORAGE_RESTORED, EVENT_NOTICE, "storage-restored", {NULL},
+	 "a storage problem of {origin} has ended{text}"},
+	{EVENT_STORAGE_HANDOVER, EVENT_ERROR, "storage-handover",
+	 {"node that has a path", "time without an answer"},
+	 "{origin} has had no path to a disk of group {group} for {1time}, and {0node} has one. "
+	 "The group fails over{text}"},
+	{EVENT_STORAGE_WAIT, EVENT_ERROR, "storage-wait", {"time without an answer"},
+	 "{origin} has had no path to a disk of group {group} for {0time}, and no other node can "
+	 "take the group over now. The group waits there for a path{text}"},
 };
 /* clang-format on */
 

@@ -322,7 +322,7 @@ PUT_WORD(put_cause, CAUSE_COUNT_, [CAUSE_NONE] = "none", [CAUSE_START] = "first 
 	 [CAUSE_FAILBACK] = "failback", [CAUSE_RESTART] = "restart",
 	 [CAUSE_GATE] = "error of a gate monitor",
 	 [CAUSE_TOGETHER] = "it shares its node with another group",
-	 [CAUSE_LINK] = "clients could not reach it",
+	 [CAUSE_LINK] = "its node lost the link to its clients or its disk",
 	 [CAUSE_SITE] = "this site became the active one",
 	 [CAUSE_CHANGE] = "change of its configuration")
 PUT_WORD(put_answer, ANSWER_CODE_COUNT_, [ANSWER_ACCEPTED] = "accepted",

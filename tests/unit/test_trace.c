@@ -296,6 +296,7 @@ static const struct core_event samples[] = {
 	 .fence_done = {0xfffffff1, RESOURCE_RESULT_TIMEOUT, "still on"}},
 	{.type = CORE_EVENT_FENCE_CHECK, .fence_check = {1, FENCE_CHECK_ERROR, "wrong password"}},
 	{.type = CORE_EVENT_REQUEST, .request = {.kind = REQUEST_FENCE_CONFIRM, .target = 1}},
+	{.type = CORE_EVENT_STORAGE, .storage = {0, STORAGE_LOST, 9000000}},
 	{.type = CORE_EVENT_OBSTACLE, .obstacle = {0, OBSTACLE_LINK, 300000, "no carrier"}},
 	{.type = CORE_EVENT_FOUND, .found = {1, FOUND_RUNNING, "by hand"}},
 	{.type = CORE_EVENT_ARBITER, .arbiter = {{5}}},

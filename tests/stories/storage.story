@@ -1,0 +1,81 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
+# An owner loses all paths to a disk of its group (docs/storage-paths.md, rules E21 to E23).
+use groups
+
+define the owner $n loses its disk: $n gets STORAGE group=g0 access=STORAGE_LOST silent_us=0
+define a path answers on $n: $n gets STORAGE group=g0 access=STORAGE_RECOVERING silent_us=0
+define the owner $n has its disk again: $n gets STORAGE group=g0 access=STORAGE_AVAILABLE
+define the standby $n loses its disk: $n gets OBSTACLE group=g0 obstacle=OBSTACLE_MISSING text="x"
+define the standby $n has its disk again: $n gets OBSTACLE group=g0 obstacle=OBSTACLE_NONE
+define a pair [with $settings...=failback=no]
+	two groups on 3 nodes with 1 witness; give g0 $settings; start all; wait 1s
+	g0 is online on n0; forget events
+condition nothing was stopped: no event RESOURCE_STOPPING
+
+story the owner hands over to a node with a path, and is a candidate again with its own
+	a pair; n0 gets STORAGE group=g0 access=STORAGE_LOST silent_us=1s
+	wait 7s; nothing was stopped; g0.obstacle[n0] = OBSTACLE_MISSING
+	wait 2s; g0 is online on n1; g1 is online on n0; event STORAGE_HANDOVER once
+	g0.intent.cause = CAUSE_LINK; g0.intent.failovers = 0; no event STORAGE_WAIT
+	the owner n0 has its disk again; wait 1s; g0.failed_on = {}
+	order GROUP_MOVE of g0 to n0 -> ACCEPTED; wait 1s; g0 is online on n0
+
+story lost paths do not use up the failover limit
+	a pair with failover_limit=1
+	for from,to in n0,n1 n1,n0 n0,n1
+		the owner $from loses its disk; wait 10s; g0 is online on $to
+		the owner $from has its disk again; wait 1s
+
+story a short loss is a pause
+	a pair
+	for time in 1..3: the owner n0 loses its disk; wait 8s; the owner n0 has its disk again
+	wait 2s; nothing was stopped
+
+# The standby notices the outage later than the owner, and logs in again earlier.
+story a restart of the array is a pause
+	a pair; the owner n0 loses its disk; wait 6s; the standby n1 loses its disk; wait 14s
+	event STORAGE_WAIT once; the standby n1 has its disk again; wait 20s
+	the owner n0 has its disk again; wait 15s; nothing was stopped; g0 is online on n0
+
+story the group moves when only the standby gets its paths back
+	a pair; the standby n1 loses its disk; the owner n0 loses its disk; wait 12s
+	the standby n1 has its disk again; wait 29s; nothing was stopped
+	wait 2s; g0 is online on n1
+
+story a standby whose paths flap gets nothing, and does not keep the group from a third node
+	two groups on 3 nodes; start all; wait 1s; forget events
+	the standby n2 loses its disk; the owner n0 loses its disk
+	for time in 1..4
+		the standby n1 loses its disk; wait 1s; the standby n1 has its disk again; wait 10s
+	nothing was stopped; the standby n1 loses its disk; the standby n2 has its disk again
+	wait 31s; g0 is online on n2
+
+story a path that answers again gets time to be reinstated, but only once
+	a pair; the owner n0 loses its disk; wait 5s; a path answers on n0; wait 10s
+	the owner n0 loses its disk; a path answers on n0; wait 4s; nothing was stopped
+	wait 2s; g0 is online on n1
+
+story what fails during the pause is restarted only when the disk is back
+	a pair; the standby n1 loses its disk; wait 500ms; the owner n0 loses its disk
+	n0 gets RESOURCE_LOST resource=r0; wait 12s; nothing was stopped
+	the owner n0 has its disk again; wait 1s; g0 is online on n0
+
+story what fails before the handover is not restarted in place
+	a pair; the owner n0 loses its disk; n0 gets RESOURCE_LOST resource=r0
+	wait 8s; nothing was stopped; wait 2s; g0 is online on n1
+
+story a monitor restarts nothing during the pause
+	two groups on 3 nodes with 1 witness
+	add monitor m0 with nodes={n0,n1} recovery=RECOVER_GROUP target=g0 restarts=3
+	start all; forget events; the owner n0 loses its disk
+	n0 gets MONITOR monitor=m0 status=MONITOR_ERROR; wait 5s
+	the owner n0 has its disk again; wait 1s; nothing was stopped
+
+story a group with manual failover waits for its disk
+	a pair with failover_manual=yes; the owner n0 loses its disk; wait 12s
+	nothing was stopped; event STORAGE_WAIT once
+
+story a stop that fails keeps the group from the other node
+	a pair; set stuck[n0]={r0}; the owner n0 loses its disk; wait 12s
+	event STORAGE_HANDOVER once; n1.r0 = RESOURCE_OFFLINE
