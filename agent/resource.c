@@ -60,6 +60,8 @@ static void describe(uint16_t resource, struct exec_context *context, void *user
 		core_peer_info(agent->host.core, n, now, &peer);
 		context->off |= peer.proof == PROOF_FENCED ? node_bit(n) : 0;
 	}
+	context->must_stop = core_resource_must_stop(agent->host.core, resource);
+	context->unconfirmed = core_resource_unconfirmed(agent->host.core, resource);
 	context->leaving = agent->leaving || self.mode == NODE_MODE_STOPPING;
 	context->wanted_online = info.intent.wanted == WANTED_ONLINE;
 	context->restart =

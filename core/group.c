@@ -129,7 +129,10 @@ static void set_goal(struct core *c, uint16_t group, bool run)
 	g->proven = run &&
 		    (row->cause == CAUSE_FAILOVER || row->cause == CAUSE_LEAVE ||
 		     row->cause == CAUSE_LINK || is_handed_over(c, g) || alone_ignores_replies(c));
-	g->cause = row->cause;
+	/* After a failure the row still has the cause that brought the group here. */
+	g->cause = !run && row->owner == c->self && g->failed_attempt == row->attempt
+			   ? g->failed_cause
+			   : row->cause;
 	g->goal_since = c->now;
 	if (run)
 		g->order = row->request;
@@ -140,7 +143,7 @@ static void set_goal(struct core *c, uint16_t group, bool run)
 		begin_anew(&c->resources[i]);
 		overrule(c, group, i);
 	}
-	group_say(c, run ? EVENT_GROUP_STARTING : EVENT_GROUP_STOPPING, group, c->self, row->cause);
+	group_say(c, run ? EVENT_GROUP_STARTING : EVENT_GROUP_STOPPING, group, c->self, g->cause);
 }
 
 /*
@@ -442,8 +445,10 @@ static void stop_failed(struct core *c, uint16_t index)
 	const struct final_origin origin = {cfg->group, index, UINT16_MAX};
 	uint8_t attempt = c->intents[cfg->group].attempt;
 
-	if (r->overruled) /* it is started now */
+	if (r->overruled) { /* it is started now, or else stopped again by drive_up() */
+		r->deadline = ha_time_add(c->now, STOP_RETRY_US);
 		return;
+	}
 	if (r->stop_tries < cfg->stop_retries) {
 		r->stop_tries++;
 		say_retry(c, index, r->stop_tries, cfg->stop_retries, true);
@@ -804,7 +809,12 @@ static void drive_up(struct core *c, uint16_t group)
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
 		struct resource *r = &c->resources[i];
 
-		if (r->stop || r->restart)
+		if (r->stop)
+			continue;
+		/* Rule G15: what it depends on may be unable to restart until this stop succeeds. */
+		if (r->state == RESOURCE_STOP_FAILED && (r->restart || !deps_serve(c, i)))
+			drive_down_one(c, g, i);
+		if (r->restart)
 			continue;
 		if (r->state == RESOURCE_START_FAILED && !r->passed)
 			restart_in_place(c, g, i);

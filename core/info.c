@@ -181,6 +181,43 @@ void core_peer_info(const struct core *c, uint8_t node, ha_time now, struct core
 		ret->proof = (uint8_t)place_proof(c, node, &at);
 }
 
+bool core_resource_must_stop(const struct core *c, uint16_t resource)
+{
+	const struct resource *r = &c->resources[resource];
+
+	if (r->state == RESOURCE_OFFLINE)
+		return false;
+	return !c->groups[c->cfg.resources[resource].group].run || r->stop || r->restart ||
+	       r->state == RESOURCE_STOPPING || r->state == RESOURCE_STOP_FAILED ||
+	       (r->state == RESOURCE_START_FAILED && !r->passed);
+}
+
+node_mask core_resource_unconfirmed(const struct core *c, uint16_t resource)
+{
+	const struct core_group_config *group = &c->cfg.groups[c->cfg.resources[resource].group];
+	node_mask found = 0;
+
+	for (uint8_t i = 0; i < group->n_nodes; i++) {
+		uint8_t n = group->nodes[i];
+		enum proof proof = PROOF_NOT_CONFIRMED;
+		bool stopped;
+		ha_time at;
+
+		if (is_self(c, n))
+			continue;
+		if (own(c)->installed.epoch && node_mask_has(own(c)->installed.members, n)) {
+			stopped = c->peers[n].resources[resource].state == RESOURCE_OFFLINE;
+		} else {
+			if (own(c)->installed.epoch)
+				proof = place_proof(c, n, &at);
+			/* A node that is cut off from its storage needs the reservation (X13). */
+			stopped = proof_is_off(proof) && proof != PROOF_CUT_OFF;
+		}
+		found |= stopped ? 0 : node_bit(n);
+	}
+	return found;
+}
+
 uint8_t core_paths(const struct core *c, uint8_t from, uint8_t to)
 {
 	if (from == to)

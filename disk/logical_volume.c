@@ -258,6 +258,17 @@ int lv_drop(const char *volume, char why[static RESERVE_WHY_SIZE])
 	return r < 0 ? r : remove_unused(&mappings, why);
 }
 
+int lv_drop_layers(const char *volume, char why[static RESERVE_WHY_SIZE])
+{
+	struct reserve_disks mappings, pools;
+
+	find_layers(volume, LAYER_PVMOVE, &mappings);
+	find_layers(volume, LAYER_POOL, &pools);
+	for (size_t i = 0; i < pools.n; i++)
+		(void)disks_add(&mappings, pools.name[i]);
+	return remove_unused(&mappings, why);
+}
+
 /* ---- activation ---- */
 
 /* A table cannot be loaded while a physical volume is missing, or smaller here than LVM expects. */

@@ -29,6 +29,10 @@ bool lv_group_has_shared_layer(const char *volume);
  * volumes, unless they are in use on this node. Returns how many it removed. */
 _must_check_ int lv_drop(const char *volume, char why[static RESERVE_WHY_SIZE]);
 
+/* As lv_drop(), for a node that cannot read LVM metadata: removes every unused thin pool and pvmove
+ * of the volume's group. */
+_must_check_ int lv_drop_layers(const char *volume, char why[static RESERVE_WHY_SIZE]);
+
 /* Activates the volume by the metadata on the disks, whether or not it was active. */
 _must_check_ int lv_activate(const char *volume, char why[static RESERVE_WHY_SIZE]);
 

@@ -5,6 +5,7 @@
 #include "disk/quorum.h"
 #include "disk/mount.h"
 #include "disk/paths.h"
+#include "disk/queueing.h"
 
 #include "include/disk.h"
 #include "util/log.h"
@@ -33,6 +34,10 @@ static const char usage[] =
 	"Names: device, mount_point, filesystem, options, lvm, check, urgent, guest, note, off;\n"
 	"cluster, node, nodes, epoch and quorum to keep other nodes from writing to its disks.\n"
 	"holdfastd runs it for resources of type disk: see holdfast.conf(5).\n"
+	"\n"
+	"       holdfast-disk unblock|requeue NAME=VALUE...\n"
+	"Fails the I/O that multipath has queued for a file system without paths, or restores the\n"
+	"configured queueing. Names as above. With unconfirmed=NODES, stop keeps the reservation.\n"
 	"\n"
 	"       holdfast-disk changes FORMER\n"
 	"Waits until other disks are mounted on this node than FORMER tells, and prints the next\n"
@@ -99,6 +104,10 @@ static int act(const char *action, const struct mount *v)
 		r = mount_start(v, why);
 	else if (strcmp(action, "stop") == 0)
 		r = mount_stop(v, why);
+	else if (strcmp(action, "unblock") == 0)
+		r = mount_unblock(v, why);
+	else if (strcmp(action, "requeue") == 0)
+		r = queueing_restore(v->note, false, why) < 0 ? MOUNT_FAILED : MOUNT_DONE;
 	else if (strcmp(action, "find") == 0)
 		r = mount_find(v, why);
 	else if (strcmp(action, "test") == 0)
@@ -131,6 +140,7 @@ static int work_on_filesystem(const char *action, char **given)
 		{"nodes=", &v.node.nodes, NULL},
 		{"epoch=", &epoch, NULL},
 		{"quorum=", &v.quorum, NULL},
+		{"unconfirmed=", &v.unconfirmed, NULL},
 		{"lvm=", NULL, &v.lvm},
 		{"check=", NULL, &v.check},
 		{"urgent=", NULL, &v.urgent},

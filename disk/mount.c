@@ -3,6 +3,7 @@
 
 #include "disk/below.h"
 #include "disk/logical_volume.h"
+#include "disk/queueing.h"
 #include "disk/refresh.h"
 #include "disk/reserved_set.h"
 #include "disk/scsi.h"
@@ -204,8 +205,9 @@ struct work {
 	struct libmnt_table *mounts; /* as of the last look */
 	char *device;		     /* that `wanted->device` stands for; NULL: there is none */
 	struct note note;
-	bool noted;  /* we have mounted it, and not freed it since */
-	bool urgent; /* whoever uses it is killed at once */
+	bool noted;    /* we have mounted it, and not freed it since */
+	bool urgent;   /* whoever uses it is killed at once */
+	bool stranded; /* stop: a map has no path, so LVM and SCSI commands would fail or hang */
 	struct reserve_disks disks;
 	char *why;
 };
@@ -369,10 +371,18 @@ static enum reserve_result look_at_disks(struct work *w)
 	return check_reservations(w, false);
 }
 
-/* Rule E8. */
+/* Rule E8: without a reservation the disk would accept what a former owner still has queued. */
 static void leave_disks(struct work *w)
 {
-	if (*w->wanted->node.cluster && (w->wanted->lvm || w->device) && find_disks(w))
+	const char *unconfirmed = w->wanted->unconfirmed;
+
+	if (!*w->wanted->node.cluster || (!w->wanted->lvm && !w->device))
+		return;
+	if (unconfirmed && *unconfirmed)
+		say(w, "its reservation is kept, because %.32s may still write to it", unconfirmed);
+	else if (w->stranded)
+		say(w, "its reservation is left to the next owner: a multipath map has no path");
+	else if (find_disks(w))
 		(void)reserve_leave(&w->disks, &w->wanted->node, w->why);
 }
 
@@ -593,13 +603,19 @@ static enum mount_result start(struct work *w)
 	return prepare_and_mount(w);
 }
 
-/* A mount that is of no use: an earlier stop has left it, and others have had the disk since (E6,
- * E13); or another mount hides it (G31). */
+static bool was_given_up(const struct mount *wanted, struct libmnt_fs *fs);
+
+/* A mount that is of no use: an earlier stop has left it, and others have had the disk since (E6)
+ * or its I/O was failed (E14); or another mount hides it (G31). */
 static bool is_dead(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
 {
 	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
 
-	return begin(&w) && ((w.noted && look_at_disks(&w) == RESERVE_TAKEN) || is_hidden(&w));
+	if (!begin(&w))
+		return false;
+	if (w.noted && is_ours(&w, at_mount_point(&w)) && was_given_up(wanted, at_mount_point(&w)))
+		return true;
+	return (w.noted && look_at_disks(&w) == RESERVE_TAKEN) || is_hidden(&w);
 }
 
 enum mount_result mount_start(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
@@ -610,6 +626,8 @@ enum mount_result mount_start(const struct mount *wanted, char why[static MOUNT_
 	if (is_dead(wanted, why))
 		(void)mount_stop(wanted, why);
 	why[0] = '\0';
+	(void)!queueing_begin(
+		wanted->note); /* the note cannot be written either, and that is said */
 	result = start(&w);
 	/* another start or stop on the same disk may have met this one */
 	if (result == MOUNT_DONE && w.disks.n &&
@@ -688,22 +706,29 @@ static bool unmount(struct work *w, struct libmnt_fs *fs)
 	return true;
 }
 
-/* Containers may still have the device mounted, each in a namespace of its own. If we have not
- * mounted it, it is theirs, and nobody is ended for it. */
+/* Containers may still have the device mounted, each in a namespace of its own; after a lazy
+ * unmount, processes may still have files open. If we have not mounted it, it is theirs, and nobody
+ * is ended for it. */
 static bool free_device(struct work *w)
 {
 	struct proc_users users = {.urgent = w->urgent, .of = PROC_USERS_OF_MOUNTS};
+	struct proc_users lazy = {.urgent = w->urgent, .of = PROC_USERS_OF_FILES};
+	bool has_mounts = w->noted, has_files = w->noted;
 	struct stat st;
 
 	if (!w->device || stat(w->device, &st) < 0)
 		return true;
-	users.device = st.st_rdev;
-	while (device_in_use(w->device) == -EBUSY)
-		if (!w->noted || !proc_users_press(&users)) {
+	users.device = lazy.device = st.st_rdev;
+	while (device_in_use(w->device) == -EBUSY) {
+		has_mounts = has_mounts && proc_users_press(&users);
+		has_files = has_files && proc_users_press(&lazy);
+		if (!has_mounts && !has_files) {
 			say(w, "%.40s is still in use by %s", w->device,
 			    w->noted ? "the kernel" : "others");
 			return false;
 		}
+	}
+	tell_ended(w, &lazy);
 	tell_ended(w, &users);
 	return true;
 }
@@ -761,34 +786,67 @@ static bool drop_shared_layers(struct work *w)
 	if (!lv_group_has_shared_layer(w->wanted->device))
 		return true;
 	lock = lv_lock(w->wanted->device, w->wanted->note);
-	return lv_drop(w->wanted->device, w->why) >= 0;
+	return (w->stranded ? lv_drop_layers : lv_drop)(w->wanted->device, w->why) >= 0;
 }
 
 /* LVM does not find a volume that has lost its disk, and other nodes wait for this one. */
 static bool deactivate(struct work *w)
 {
-	char *argv[] = {(char[]){"dmsetup"}, (char[]){"remove"}, w->device, NULL};
-
 	if (!w->wanted->lvm)
 		return true;
-	if (lv_change(w->wanted->device, "-an") || !w->device || access(w->device, F_OK) < 0 ||
-	    run_program(argv) == 0)
+	if ((!w->stranded && lv_change(w->wanted->device, "-an")) || !w->device ||
+	    dm_volume_remove(w->device) >= 0)
 		return drop_shared_layers(w);
 	say(w, "cannot deactivate the logical volume");
 	return false;
 }
 
+static bool is_stranded(const struct work *w)
+{
+	struct reserve_disks disks = {0};
+	char ignored[MOUNT_WHY_SIZE];
+
+	if (w->device && reserve_add_disks(&disks, w->device, ignored) < 0)
+		disks.n = 0;
+	return queueing_is_in_the_way(&disks);
+}
+
+/* Rule E13: MOUNT_DONE means that this node has no write left for the disk, in any cache or queue.
+ * The kernel releases the device only when all I/O of the file system has completed or failed. */
 static enum mount_result stop(struct work *w)
 {
+	char ignored[MOUNT_WHY_SIZE];
+
 	if (!begin(w))
 		return MOUNT_FAILED;
 	/* if the disk was taken, its users read from memory, and what they write goes nowhere */
-	w->urgent = w->wanted->urgent || (w->noted && look_at_disks(w) == RESERVE_TAKEN);
-	if (!unmount_all(w) || !free_device(w) || !deactivate(w))
+	w->urgent = w->wanted->urgent ||
+		    (w->noted && !is_stranded(w) && look_at_disks(w) == RESERVE_TAKEN);
+	if (!unmount_all(w) || !free_device(w))
+		return MOUNT_FAILED;
+	w->stranded = is_stranded(w);
+	if (!deactivate(w))
 		return MOUNT_FAILED;
 	(void)unlink(w->wanted->note); /* -ENOENT: it was not mounted */
 	leave_disks(w);
+	/* The daemon may exit right after this stop. If it stays, it retries and reports a failure. */
+	(void)queueing_restore(w->wanted->note, true, ignored);
 	return MOUNT_DONE;
+}
+
+enum mount_result mount_unblock(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
+{
+	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
+	char ignored[MOUNT_WHY_SIZE];
+
+	why[0] = '\0';
+	note_read(wanted->note, &w.note); /* not begin(), which opens and flushes the device */
+	if (w.note.device)
+		(void)!queueing_begin(wanted->note); /* an older version may have mounted it */
+	w.device = w.note.device ? strdup(w.note.device) : mnt_resolve_spec(wanted->device, NULL);
+	if (!w.device || reserve_add_disks(&w.disks, w.device, ignored) < 0)
+		return MOUNT_DONE; /* nothing is queued for a device that does not exist */
+	return queueing_disable(wanted->note, &w.disks, why) < 0 ? MOUNT_FAILED : MOUNT_DONE;
 }
 
 enum mount_result mount_stop(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])

@@ -25,10 +25,12 @@ struct mount {
 	 * case. */
 	struct reserve_node node;
 	const char *quorum; /* the quorum disk, which all nodes must be able to write to */
-	bool lvm;	    /* it is a logical volume, which is active only where it is used */
-	bool check;	    /* the file system, before it is mounted */
-	bool urgent;	    /* stop: what uses it is killed at once */
-	bool guest; /* its group never runs on this node: whoever mounts it is somebody else */
+	/* stop: nodes, with commas, that may still have writes for its disks; NULL or "": none */
+	const char *unconfirmed;
+	bool lvm;    /* it is a logical volume, which is active only where it is used */
+	bool check;  /* the file system, before it is mounted */
+	bool urgent; /* stop: what uses it is killed at once */
+	bool guest;  /* its group never runs on this node: whoever mounts it is somebody else */
 };
 
 #define MOUNT_WHY_SIZE RESERVE_WHY_SIZE
@@ -44,6 +46,9 @@ enum mount_result {
 /* `why`: for people, without an end; also what there is to say of a success, or "". */
 enum mount_result mount_start(const struct mount *wanted, char why[static MOUNT_WHY_SIZE]);
 enum mount_result mount_stop(const struct mount *wanted, char why[static MOUNT_WHY_SIZE]);
+/* Rule E14: fails the I/O that is queued for its disks for lack of a path. `why` names a map whose
+ * queueing was turned off by this call, or is "". Never waits for a disk. */
+enum mount_result mount_unblock(const struct mount *wanted, char why[static MOUNT_WHY_SIZE]);
 /* Whether its disks can be kept for one node. GONE: they are not here. */
 enum mount_result mount_test(const struct mount *wanted, char why[static MOUNT_WHY_SIZE]);
 /* Whether this node has it mounted. IN_USE: others have, and not on its mount point; `why` is the

@@ -646,6 +646,13 @@ const char *copy_state_to_string(enum copy_state state);
 
 /* State of a resource on `node` by its newest vector (or our own): enum resource_state. */
 enum resource_state core_resource_state(const struct core *core, uint16_t resource, uint8_t node);
+/* Whether the resource is being stopped on this node, or waits for its dependents to stop. */
+bool core_resource_must_stop(const struct core *core, uint16_t resource);
+/*
+ * The other nodes on which the resource is not confirmed to be stopped: members that do not report
+ * it offline, and absent nodes of its group that are not known to be off (rule E8).
+ */
+node_mask core_resource_unconfirmed(const struct core *core, uint16_t resource);
 
 /* Asserts the internal invariants. The simulator and debug builds call it after each step. */
 void core_check(const struct core *core);

@@ -161,7 +161,10 @@ enum event_id {
 	EVENT_DISK_FREE = 441,	      /* that is over */
 	EVENT_INSTANCE_STARTED = 442, /* of a resource that runs on all nodes (rule G40) */
 	EVENT_INSTANCE_STOPPED = 443,
-	EVENT_INSTANCE_FAILED = 444, /* it did not start or stop, or has ended by itself: why */
+	EVENT_INSTANCE_FAILED = 444,   /* it did not start or stop, or has ended by itself: why */
+	EVENT_QUEUEING_DISABLED = 445, /* on a multipath map without paths, for a stop (rule E14) */
+	EVENT_QUEUEING_RESTORED = 446,
+	EVENT_QUEUEING_FAILED = 447, /* it could not be turned off, or not restored: why */
 	EVENT_MONITOR_BLIND = 449,   /* a resource agent says "running" after a successful stop */
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,

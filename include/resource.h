@@ -34,6 +34,9 @@ struct exec_context {
 	/* start of a volume. `alone`: without its other copy; `force`: though this one is not whole
 	 * (rules U6, U12) */
 	bool alone, force;
+	bool must_stop; /* it is stopping here, or will be once its dependents have stopped */
+	/* Bit by node: it is not confirmed that the resource has stopped there (rule E8). */
+	uint32_t unconfirmed;
 };
 /* The CLP_ names that existing start and stop scripts test. Allocated NULL-terminated vector, NULL
  * on -ENOMEM. */
@@ -113,6 +116,9 @@ struct resource_type {
 	/* What may be left of it on a node that has lost it cannot harm who has it next (rules E5,
 	 * U10). NULL: it may. */
 	bool (*lets_go)(const struct resource_config *resource);
+	/* `lets_go` holds only while the storage keeps a reservation, which it may forget. So a
+	 * stop that fails does not count as done, and the node is reset (rule E13). NULL: false. */
+	bool (*reserves)(const struct resource_config *resource);
 	/* What is left of it cannot harm while its node has no lease; so it has to stop before that
 	 * node's next lease (rule K18). NULL: it may harm. */
 	bool (*isolated)(const struct resource_config *resource);
@@ -184,6 +190,11 @@ static inline bool resource_lets_go(const struct resource_config *resource)
 {
 	return resource_is_alike(resource) ||
 	       (resource->type && resource->type->lets_go && resource->type->lets_go(resource));
+}
+
+static inline bool resource_reserves(const struct resource_config *resource)
+{
+	return resource->type && resource->type->reserves && resource->type->reserves(resource);
 }
 
 /* What starts together with such a resource need not wait for a program, which takes seconds. A

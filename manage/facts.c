@@ -2,6 +2,7 @@
 /* Puts together from core and board what the verdict is made from (report/verdict.h). */
 #include "manage/question.h"
 
+#include "include/resource.h"
 #include "report/command.h"
 #include "util/clock.h"
 #include "util/echo.h"
@@ -183,6 +184,27 @@ static void collect_group(const struct question *q, uint16_t g)
 				   fact->state == GROUP_OFFLINE;
 }
 
+/* Rule E16: the nodes that have not released a reserved disk, and have not been reset. */
+static node_mask late_writers(const struct question *q, uint16_t disk)
+{
+	node_mask found = 0;
+
+	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
+		enum resource_state state = core_resource_state(q->core, disk, n);
+		struct core_peer_info peer;
+
+		if (state == RESOURCE_OFFLINE)
+			continue;
+		core_peer_info(q->core, n, q->now, &peer);
+		if (peer.proof == PROOF_NOT_CONFIRMED) /* a member, or its lease may last */
+			found |= state == RESOURCE_STOP_FAILED ? node_bit(n) : 0;
+		else if ((!proof_is_off(peer.proof) || peer.proof == PROOF_CUT_OFF) &&
+			 !config_watchdog_enforces(q->config))
+			found |= node_bit(n);
+	}
+	return found;
+}
+
 /* Resources that a command stopped alone (rule G12); one that did not stop is told first. */
 static void collect_resources(const struct question *q)
 {
@@ -196,6 +218,11 @@ static void collect_resources(const struct question *q)
 
 		bit = i > 0 && resource[-1].group == resource->group ? bit + 1 : 0;
 		group->n_resources++;
+		if (resource_reserves(resource))
+			group->late_writers |= late_writers(q, i);
+		if (group->current < config->n_nodes &&
+		    core_resource_state(q->core, i, group->current) == RESOURCE_STOPPING)
+			group->stopping = resource->name;
 		if (q->board->blind_monitors[i])
 			group->blind_monitor = resource->name;
 		if (!(group->intent.stopped[bit / 8] & 1U << bit % 8))

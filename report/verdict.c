@@ -89,6 +89,8 @@ enum group_service service_of(const struct verdict_facts *f, const struct verdic
 		return SERVICE_UNKNOWN; /* it may run where this node does not see it */
 	if (g->blocked == GROUP_BLOCK_ANSWERED)
 		return SERVICE_ANSWERED;
+	if (g->state == GROUP_STARTING && g->stopping) /* the first half of a restart */
+		return SERVICE_DOWN;
 	return g->state == GROUP_STARTING || verdict_waits_for_volume(f, g) ? SERVICE_STARTING
 									    : SERVICE_DOWN;
 }
@@ -264,12 +266,28 @@ static bool is_online(const struct verdict_facts *f, const struct verdict_group 
 static void check_stopped(const struct verdict_facts *f, const struct verdict_group *g,
 			  struct verdict *v)
 {
+	if (!g->wanted && g->state == GROUP_STOPPING && g->stopping && g->current < f->n_nodes)
+		verdict_add(v, "group %s is waiting for resource %s to stop on %s", g->name,
+			    g->stopping, f->nodes[g->current].name);
 	if (g->wanted || g->state != GROUP_STOP_FAILED || g->current >= f->n_nodes)
 		return;
 	verdict_worse(v, VERDICT_DEGRADED,
 		      "group %s could not be stopped on %s%s%s%s and may still run there", g->name,
 		      f->nodes[g->current].name, g->failure ? " (" : "", g->failure ?: "",
 		      g->failure ? ")" : "");
+}
+
+/* Rule E16. */
+static void check_late_writers(const struct verdict_facts *f, const struct verdict_group *g,
+			       struct verdict *v)
+{
+	for (uint8_t n = 0; n < f->n_nodes; n++)
+		if (node_mask_has(g->late_writers, n))
+			verdict_worse(v, VERDICT_UNPROTECTED,
+				      "node %s has not released a disk of group %s and may still "
+				      "have writes queued for it. Do not clear the reservation or "
+				      "restart the storage before %s is rebooted or off",
+				      f->nodes[n].name, g->name, f->nodes[n].name);
 }
 
 /* After a start of the whole cluster they wait for all nodes (S2). */
@@ -336,6 +354,7 @@ static void check_group(const struct verdict_facts *f, const struct verdict_grou
 			struct verdict *v)
 {
 	check_stopped(f, g, v);
+	check_late_writers(f, g, v);
 	if (service_of(f, g) == SERVICE_STOPPED && !g->wanted)
 		verdict_worse(
 			v, VERDICT_DEGRADED,
@@ -369,6 +388,9 @@ static void check_group(const struct verdict_facts *f, const struct verdict_grou
 		verdict_add(v, "clients cannot reach group %s on %s%s%s", g->name,
 			    f->nodes[g->current].name, g->obstacle_text[g->current] ? ": " : "",
 			    g->obstacle_text[g->current] ?: "");
+	else if (g->state == GROUP_STARTING && g->stopping && g->current < f->n_nodes)
+		verdict_add(v, "group %s is waiting for resource %s to stop on %s, to restart it",
+			    g->name, g->stopping, f->nodes[g->current].name);
 	else if (g->state == GROUP_STARTING && g->current < f->n_nodes)
 		verdict_add(v, "group %s is starting on %s", g->name, f->nodes[g->current].name);
 	else if (g->state == GROUP_STOPPING)

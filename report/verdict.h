@@ -89,6 +89,8 @@ struct verdict_group {
 	uint16_t n_resources;	   /* and of all */
 	bool stopped_by_command;   /* the whole group, which starts by itself otherwise */
 	bool still_runs;	   /* it did not stop */
+	const char *stopping;	/* a resource that is being stopped where the group is; or NULL */
+	node_mask late_writers; /* nodes that may have queued writes for a reserved disk (E16) */
 };
 
 /* What clients get of a group, the worse the later. */

@@ -205,12 +205,19 @@ static void print_label(const char *label, char *ret, size_t size)
 	ret[n] = '\0';
 }
 
-/* Rule E13, and U10: who has lost a volume writes to it no more. */
+/* Rules E5 and U10: who has lost a volume writes to it no more. */
 static bool lets_go(const struct resource_config *r)
 {
 	const struct disk_own *own = r->own;
 
 	return own->reservation || disk_on_volume(own);
+}
+
+static bool reserves(const struct resource_config *r)
+{
+	const struct disk_own *own = r->own;
+
+	return own->reservation;
 }
 
 static bool shared_disk(const struct resource_config *r, struct shared_disk *ret)
@@ -276,6 +283,8 @@ static void add_order(struct env_builder *b, const struct config *config,
 	env_add(b, "node=%s", config->nodes[context->node].name);
 	add_nodes(b, "nodes", config, UINT32_MAX);
 	env_add(b, "epoch=%" PRIu64, context->epoch);
+	if (order->stop && context->unconfirmed)
+		add_nodes(b, "unconfirmed", config, context->unconfirmed);
 	if (config->quorum_disk.device)
 		env_add(b, "quorum=%s", config->quorum_disk.device);
 }
@@ -297,7 +306,7 @@ char **disk_arguments(const struct resource_config *r, const char *action,
 	env_add(&b, "options=%s", own->options ? own->options : "");
 	env_add(&b, "lvm=%s", own->lvm ? "true" : "false");
 	env_add(&b, "check=%s", own->check ? "true" : "false");
-	env_add(&b, "note=%s/mounted-%s", config->run_directory, r->name);
+	env_add(&b, "note=" DISK_NOTE_FORMAT, config->run_directory, r->name);
 	if (order)
 		add_order(&b, config, order);
 	return env_end(&b);
@@ -361,6 +370,7 @@ const struct resource_type resource_disk = {
 	.own_size = sizeof(struct disk_own),
 	.check = check,
 	.lets_go = lets_go,
+	.reserves = reserves,
 	.need = need,
 	.shared_disk = shared_disk,
 	.run = run,

@@ -7,6 +7,7 @@
 #include "resource/held.h"
 #include "resource/internal.h"
 #include "resource/others.h"
+#include "resource/unblock.h"
 #include "util/log.h"
 
 #include <assert.h>
@@ -184,11 +185,13 @@ static uint16_t run_of(const struct resources *r, uint32_t operation)
 	return UINT16_MAX;
 }
 
-/* Rule E13: a stop that failed counts as done if what is left cannot harm the next owner. */
+/* Rules U10, E13: a stop that failed counts as done if what is left can never harm the next
+ * owner. */
 static bool lets_go(const struct resources *r, uint16_t index, uint8_t result)
 {
 	return r->runs[index].stop && result != RESOURCE_RESULT_OK &&
-	       !resources_at(r, index)->everywhere && resource_lets_go(resources_at(r, index));
+	       !resources_at(r, index)->everywhere && resource_lets_go(resources_at(r, index)) &&
+	       !resource_reserves(resources_at(r, index));
 }
 
 static void finish(struct resources *r, uint32_t operation, uint8_t result, const char *text)
@@ -371,6 +374,8 @@ void resources_action(struct resources *r, const struct core_action *action)
 	order.context.urgent = action->resource.urgent;
 	order.context.alone = action->resource.alone;
 	order.context.force = action->resource.force;
+	if (action->type != CORE_ACTION_RESOURCE_START)
+		unblock_wake(r->unblock);
 	if (order.config->everywhere)
 		instances_action(r, action);
 	else if (action->type != CORE_ACTION_RESOURCE_KILL)
@@ -759,6 +764,8 @@ int resources_new(const struct resource_host *host, const char *run_directory,
 	}
 	if (k >= 0)
 		k = others_new(r, &r->others);
+	if (k >= 0)
+		k = unblock_new(r, &r->unblock);
 	if (k < 0) {
 		(void)resources_free(r);
 		return k;
@@ -772,6 +779,7 @@ struct resources *resources_free(struct resources *r)
 	if (!r)
 		return NULL;
 	r->others = others_free(r->others);
+	r->unblock = unblock_free(r->unblock);
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		free(r->verifications[i]);
 	for (size_t i = 0; r->host.types[i]; i++)

@@ -484,6 +484,14 @@ static const struct event_info rows[] = {
 	{EVENT_INSTANCE_FAILED, EVENT_WARNING, "instance-failed", {NULL},
 	 "resource {resource} of group {group} has failed on {node}, or did not start or stop "
 	 "there{text}. The group stays where it is. Holdfast tries again within 5 minutes"},
+	{EVENT_QUEUEING_DISABLED, EVENT_WARNING, "queueing-disabled", {NULL},
+	 "{origin} fails the queued I/O of disk {resource}, which must stop and has no working "
+	 "path{text}. Queueing is restored after the stop. Repair the paths of {origin}"},
+	{EVENT_QUEUEING_RESTORED, EVENT_NOTICE, "queueing-restored", {NULL},
+	 "{origin} restored the configured multipath queueing of disk {resource}{text}"},
+	{EVENT_QUEUEING_FAILED, EVENT_ERROR, "queueing-failed", {NULL},
+	 "{origin} cannot change the multipath queueing of disk {resource}{text}. It keeps trying. "
+	 "Check that multipathd runs there"},
 	{EVENT_MONITOR_BLIND, EVENT_WARNING, "monitor-blind", {NULL},
 	 "the resource agent of {resource} reports it as running on {node} right after a "
 	 "successful stop, so a crash of the service may go unnoticed{text}. Check the agent's "

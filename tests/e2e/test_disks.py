@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """File systems on a disk that all nodes reach: a loop device, and mounts of its own for each node."""
 import os
+import pathlib
 import shutil
 import subprocess
 
@@ -220,6 +221,77 @@ def test_scsi_reservation(use_cluster):
     c.wait_group('n1', 'db')
     c.cli('n1', 'group', 'stop', 'db', '--wait')
     check(c.writers() == c.names, 'the reservation outlives the group')
+
+
+class SlowToStop(Reserved):
+    """The calls of holdfast-disk are logged, and the service stops only while no file holds it."""
+
+    def service(self, name, extra=''):
+        stop = f'while [ -e {self.dir}/hold ]; do sleep 0.1; done'
+        return (f'{{ type = "exec"; name = "{name}"; start = [ "/bin/true" ]; '
+                f'stop = [ "/bin/sh", "-c", "{stop}" ]; stop_timeout = "5m"; {extra} }}')
+
+    def own_mounts(self, node):
+        commands = super().own_mounts(node)
+        wrapper = pathlib.Path(self.dir, node, 'holdfast-disk')
+        wrapper.write_text(wrapper.read_text().replace(
+            '\n', f'\necho "$*" >>{self.dir}/{node}/calls\n', 1))
+        return commands
+
+    def calls(self, node, action):
+        lines = pathlib.Path(self.dir, node, 'calls').read_text().splitlines()
+        return [line for line in lines if line.startswith(action + ' ')]
+
+
+def test_incomplete_stop(use_cluster):
+    """A node is dangerous until it has released the disk (docs/disk-stop.md)."""
+    c = use_cluster(SlowToStop())
+    c.up()
+    c.ready('db')
+    owner = c.group('n1', 'db')['current']
+    target = other(c, owner)
+
+    # E14: queued I/O is failed while the service still hangs, before the disk's own stop.
+    hold = pathlib.Path(c.dir, 'hold')
+    hold.touch()
+    stops = len(c.calls(owner, 'stop'))
+    c.cli(owner, 'group', 'stop', 'db')
+    c.wait('queued I/O to be failed', lambda: c.calls(owner, 'unblock'))
+    check(len(c.calls(owner, 'stop')) == stops, 'the disk stopped before its service')
+
+    # E15: the disk is on no map, so the test adds one to the journal.
+    note = c.calls(owner, 'unblock')[0].split('note=')[1].split()[0]
+    check(c.within(owner, f'echo dm-9999 >{note}:queueing').wait() == 0, 'no journal')
+    c.cli(owner, 'group', 'start', 'db')
+    c.wait('queueing to be restored',
+           lambda: c.within(owner, f'test ! -s {note}:queueing').wait() == 0)
+    hold.unlink()
+    c.ready('db')
+
+    # E13: a file system that the kernel uses cannot be unmounted, so the group stays.
+    image = f'{c.dir}/data/inner'
+    check(c.within(owner, f'truncate -s 1M {image}').wait() == 0, 'no file')
+    inner = loop_device.attach(f'/proc/{c.daemon_pid(owner)}/root{image}')
+    try:
+        c.cli(owner, 'group', 'move', 'db', target)
+        c.wait('status to name the node', lambda: f'node {owner} has not released a disk'
+               in c.cli(target, 'status', check=False).stdout)
+        check(not c.calls(target, 'start'), f'{target} tried to take the disk')
+        check(c.writers() == [owner], f'{c.writers()} can write')
+    finally:
+        sh('losetup', '-d', inner)
+    c.wait('the loop device to be released', lambda: not os.path.exists(
+        f'/sys/block/{os.path.basename(inner)}/loop'))
+    c.cli(owner, 'group', 'start', 'db')
+    c.ready('db')
+
+    # E8: the reservation outlasts a stop while the former owner is not known to be off.
+    lost = c.group(target, 'db')['current']
+    left = other(c, lost)
+    c.power_off(lost)
+    c.wait_group(left, 'db', current=[n for n in c.names if n != lost])
+    c.cli(left, 'group', 'stop', 'db', '--wait')
+    check(c.fence(left, 'status', lost) == 2, f'{lost} can write again')
 
 
 class CutOff(Reserved):

@@ -17,7 +17,7 @@ FULL = os.environ.get('FULL', '') not in ('', '0')
 
 # The prefix of a name selects the model. Names without one of these prefixes use cluster.pml.
 MODELS = {'k_': 'kernel.pml', 'f_': 'fence.pml', 't_': 'two.pml', 'q_': 'disk.pml',
-          'v_': 'volume.pml', 'r_': 'rows.pml', 's_': 'sites.pml'}
+          'v_': 'volume.pml', 'r_': 'rows.pml', 's_': 'sites.pml', 'w_': 'late_write.pml'}
 
 # Each name with its preprocessor definitions. HOSTS is the mask of the nodes that can run the
 # group; the other nodes are witnesses.
@@ -54,6 +54,8 @@ CONFIGURATIONS = {
     'r_two': 'N=2 EMAX=3 LOSES=1',
     's_sites': '',
     's_pledge': 'PLEDGE TERMS=3',
+    'w_watchdog': 'FORGET HANG WATCHDOG',
+    'w_reservation': 'HANG',
 }
 # Larger bounds, which FULL=1 adds. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
@@ -167,6 +169,10 @@ MUTANTS = {
     's_pledge': 'PLEDGE',
     's_pledge_taker': 'PLEDGE',
     's_pledge_start': 'PLEDGE TERMS=3',
+    'w_counts': 'FORGET',
+    'w_lazy': '',
+    'w_release': 'HANG',
+    'w_unguarded': 'FORGET HANG WATCHDOG',
 }
 
 # What `make check` runs: the small configurations, and a mutant of every model.

@@ -34,6 +34,17 @@ define it is $level with $parts...
 	for part in $parts: has_reason($part)
 condition the first line is $text: verdict().text = $text
 
+# ---- stops that hang or fail ----
+
+story a restart whose stop hangs is not called starting
+	five nodes; give g0 state=GROUP_STARTING stopping="ledger"
+	it is DOWN with "group g0 is waiting for resource ledger to stop on n0"
+	verdict().text contains "1 of 2 groups is down"
+
+story a node that may still write to a reserved disk is named
+	five nodes; n2 is out as SILENT; set g0.late_writers={n2}
+	it is UNPROTECTED with "node n2 has not released a disk of group g0"
+
 # ---- nodes ----
 
 story all is well

@@ -339,6 +339,38 @@ TEST(reserved, setup, teardown)
 	assert_int_equal(target.key[0], 0);
 }
 
+/* Rule E8: a former owner that is unreachable may still have writes queued. */
+TEST(reservation_kept, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	target_reset();
+	f->wanted.node = (struct reserve_node){
+		.cluster = "c", .name = "n1", .nodes = "n1,n2", .off = "", .epoch = 7};
+	assert_int_equal(start(f), MOUNT_DONE);
+	f->wanted.unconfirmed = "n2";
+	assert_int_equal(stop(f), MOUNT_DONE);
+	assert_string_equal(f->why, "its reservation is kept, because n2 may still write to it");
+	assert_int_equal(target.key[0], reserve_key("c", "n1", 7));
+	assert_int_equal(target.holder, 0);
+	f->wanted.unconfirmed = "";
+	assert_int_equal(stop(f), MOUNT_DONE);
+	assert_int_equal(target.key[0], 0);
+}
+
+/* After `umount -l` the file system is in no list of mounts, and its users still write to it. */
+TEST(lazy_unmount, setup, teardown)
+{
+	struct fixture *f = *state;
+	char pid[16];
+
+	assert_int_equal(start(f), MOUNT_DONE);
+	run_user(f, "exec sleep 1000 3>$M/file >&- 2>&-", pid);
+	do_(f, "umount -l $M");
+	assert_int_equal(stop(f), MOUNT_DONE);
+	assert_non_null(strstr(f->why, "ended sleep ("));
+}
+
 /* One of several devices of btrfs: not all could be reserved. */
 TEST(parts, setup, teardown)
 {

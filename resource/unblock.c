@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "resource/unblock.h"
+
+#include "include/disk.h"
+#include "resource/disk.h"
+#include "resource/types.h"
+#include "util/clock.h"
+#include "util/log.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#define FIRST_US    (300 * USEC_PER_MSEC) /* most stops are over by then, and cost no process */
+#define ROUND_US    USEC_PER_SEC
+#define ACCURACY_US (50 * USEC_PER_MSEC)
+#define RETRY_US    (10 * USEC_PER_SEC) /* after multipathd has not restored a setting */
+#define LIMIT_US    (60 * USEC_PER_SEC)
+
+struct task {
+	uint32_t job; /* 0: none runs */
+	bool restores, failing;
+	ha_time retry_at;
+};
+
+struct unblock {
+	struct resources *resources;
+	sd_event_source *timer;
+	struct task tasks[RESOURCES_MAX]; /* by the number of the resource */
+};
+
+static void schedule(struct unblock *u, uint64_t us)
+{
+	if (sd_event_source_get_enabled(u->timer, NULL) > 0)
+		return;
+	(void)sd_event_source_set_time_relative(u->timer, us);
+	(void)sd_event_source_set_enabled(u->timer, SD_EVENT_ONESHOT);
+}
+
+static void job_done(uint32_t job, const struct proc_end *end, void *userdata)
+{
+	struct unblock *u = userdata;
+
+	for (uint16_t number = 0; number < RESOURCES_MAX; number++) {
+		struct task *task = &u->tasks[number];
+		bool failed = !proc_is_good(end);
+
+		if (task->job != job)
+			continue;
+		if (failed && !task->failing)
+			resources_say(u->resources, number, EVENT_QUEUEING_FAILED, end->text);
+		else if (!failed && end->told)
+			resources_say(u->resources, number,
+				      task->restores ? EVENT_QUEUEING_RESTORED
+						     : EVENT_QUEUEING_DISABLED,
+				      end->text);
+		if (failed && task->restores)
+			task->retry_at = ha_time_add(clock_boot(), RETRY_US);
+		task->failing = failed;
+		task->job = 0;
+	}
+}
+
+static void begin_job(struct unblock *u, const struct resource_config *disk, struct task *task,
+		      bool restores)
+{
+	const struct resource_host *host = resources_host(u->resources);
+	char **argv = disk_arguments(disk, restores ? "requeue" : "unblock", host->config, NULL);
+	/* It runs outside the resource's cgroup, which the stop empties. */
+	const struct proc_program program = {.name = disk->name,
+					     .argv = argv,
+					     .mark = DISK_REASON,
+					     .says = true,
+					     .limit_us = LIMIT_US,
+					     .ends_with_us = true};
+	int r = argv ? proc_job_run(host->jobs, &program, job_done, u) : -ENOENT;
+
+	(void)exec_env_free(argv);
+	if (r < 0 && !task->failing)
+		log_warning("cannot run " DISK_PROGRAM " for the queued I/O of %s: %s, retrying",
+			    disk->name, strerror(-r));
+	task->failing |= r < 0;
+	task->job = r < 0 ? 0 : (uint32_t)r;
+	task->restores = restores;
+}
+
+static bool has_maps_to_restore(const struct config *config, const struct resource_config *disk)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	(void)snprintf(path, sizeof path, DISK_NOTE_FORMAT DISK_QUEUEING_SUFFIX,
+		       config->run_directory, disk->name);
+	return stat(path, &st) == 0 && st.st_size > 0;
+}
+
+/* Returns whether the disk needs another round. */
+static bool serve(struct unblock *u, uint16_t index)
+{
+	const struct resource_host *host = resources_host(u->resources);
+	const struct resource_config *disk = &host->config->resources[index];
+	struct task *task = &u->tasks[resources_number(u->resources, index)];
+	struct exec_context context = {0};
+
+	if (disk->type != &resource_disk || disk_on_volume(disk->own))
+		return false;
+	if (task->job)
+		return true;
+	host->describe(index, &context, host->userdata);
+	if (!context.must_stop && !has_maps_to_restore(host->config, disk))
+		return false;
+	if (context.must_stop || ha_time_reached(task->retry_at, clock_boot()))
+		begin_job(u, disk, task, !context.must_stop);
+	return true;
+}
+
+static int on_round(sd_event_source *, uint64_t, void *userdata)
+{
+	struct unblock *u = userdata;
+	bool again = false;
+
+	for (uint16_t i = 0; i < resources_host(u->resources)->config->n_resources; i++)
+		again |= serve(u, i);
+	if (again)
+		schedule(u, ROUND_US);
+	return 0;
+}
+
+void unblock_wake(struct unblock *u)
+{
+	const struct config *config = resources_host(u->resources)->config;
+
+	for (uint16_t i = 0; u->timer && i < config->n_resources; i++)
+		if (config->resources[i].type == &resource_disk) {
+			schedule(u, FIRST_US);
+			return;
+		}
+}
+
+/* The first round continues the work of the previous daemon. */
+static int begin(struct unblock *u)
+{
+	const struct resource_host *host = resources_host(u->resources);
+	int r = sd_event_add_time_relative(host->event, &u->timer, CLOCK_BOOTTIME, FIRST_US,
+					   ACCURACY_US, on_round, u);
+
+	return r < 0 ? r : sd_event_source_set_priority(u->timer, host->priority);
+}
+
+int unblock_new(struct resources *resources, struct unblock **ret)
+{
+	const struct resource_type *const *type = resources_host(resources)->types;
+	struct unblock *u = calloc(1, sizeof *u);
+	int r;
+
+	if (!u)
+		return -ENOMEM;
+	u->resources = resources;
+	while (*type && *type != &resource_disk)
+		type++;
+	r = *type ? begin(u) : 0;
+	if (r < 0) {
+		(void)unblock_free(u);
+		return r;
+	}
+	*ret = u;
+	return 0;
+}
+
+struct unblock *unblock_free(struct unblock *u)
+{
+	if (u)
+		(void)sd_event_source_disable_unref(u->timer);
+	free(u);
+	return NULL;
+}

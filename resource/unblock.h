@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_RESOURCE_UNBLOCK_H
+#define HF_RESOURCE_UNBLOCK_H
+
+/*
+ * Keeps the stop of a group from waiting for a multipath map without paths (docs/disk-stop.md,
+ * rules E14 and E15). The services that use a disk stop before it, and cannot end while their I/O
+ * is queued. So the queue is failed as soon as the disk is due to stop, and not when its turn
+ * comes.
+ *
+ * Each round compares the core's goal with the journal of holdfast-disk in the run directory.
+ * Nothing else is remembered, so a daemon that was killed or restarted continues the work.
+ */
+
+#include "include/resource.h"
+
+struct unblock;
+
+/* `resources` must outlive the result. Returns -errno. */
+_must_check_ int unblock_new(struct resources *resources, struct unblock **ret);
+/* Accepts NULL. Returns NULL. */
+struct unblock *unblock_free(struct unblock *unblock);
+/* Call this when a stop begins or an operation is aborted. Rounds then run until no disk is due to
+ * stop and all queueing is restored. */
+void unblock_wake(struct unblock *unblock);
+
+#endif

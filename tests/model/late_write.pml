@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Late writes to a reserved disk (docs/disk.md, rules E3, E6 to E8 and E13; docs/disk-stop.md).
+ *
+ * A node's writes wait in a queue, for any length of time, until a path works. The target accepts
+ * a write if it has no reservation or the writer is registered. Checked: it never accepts a write
+ * that was issued before another node mounted the disk.
+ *
+ * FORGET: the target may lose all registrations. HANG: a daemon may hang or be cut off while its
+ * kernel runs on. WATCHDOG: such a node is reset before its lease counts as expired (W3).
+ */
+
+#define N    3
+#define NONE N
+
+#define OFFLINE	    0
+#define ONLINE	    1
+#define STOPPING    2
+#define STOP_FAILED 3
+
+byte state[N];	/* as the daemon reports it */
+bool absent[N]; /* the daemon does not act, and its lease has expired */
+bool mounted[N];
+bool queued[N]; /* writes in the page cache, in multipath or in the SCSI layer */
+bool stale[N];	/* another node has mounted the disk since this one did */
+bool no_path[N];
+byte holder = NONE; /* of the reservation; only the holder is registered (E1) */
+
+#define MEMBER_STOPPED(n) (!absent[n] && state[n] == OFFLINE)
+#define MAY_REGISTER	  (holder == i || !mounted[i])
+#define MAY_TAKE_FROM(n)  (n == i || state[n] == OFFLINE || (absent[n] && state[n] != STOP_FAILED))
+#ifdef MUTANT_RELEASE
+#define CONFIRMED(n) true
+#else
+#define CONFIRMED(n) (n == i || MEMBER_STOPPED(n))
+#endif
+#ifdef MUTANT_LAZY
+#define DRAINED true
+#else
+#define DRAINED (!queued[i])
+#endif
+
+inline reset()
+{
+	mounted[i] = false;
+	queued[i] = false;
+	stale[i] = false
+}
+
+active [N] proctype node()
+{
+	byte i = _pid;
+
+end:	do
+	/* ---- the kernel and the storage ---- */
+	:: d_step { mounted[i] && !queued[i] -> queued[i] = true }
+	:: d_step { no_path[i] = !no_path[i] }
+	:: d_step { queued[i] && !no_path[i] ->
+		assert(!(stale[i] && (holder == NONE || holder == i)));
+		queued[i] = false
+	   }
+#ifdef FORGET
+	:: d_step { holder == i -> holder = NONE }
+#endif
+
+	/* ---- the daemon ---- */
+	:: d_step { !absent[i] && !no_path[i] && state[i] != ONLINE && MAY_REGISTER &&
+		    MAY_TAKE_FROM(0) && MAY_TAKE_FROM(1) && MAY_TAKE_FROM(2) -> /* E3, E6 */
+		holder = i;
+		mounted[i] = true;
+		state[i] = ONLINE;
+		stale[(i + 1) % N] = mounted[(i + 1) % N] || queued[(i + 1) % N];
+		stale[(i + 2) % N] = mounted[(i + 2) % N] || queued[(i + 2) % N]
+	   }
+	:: d_step { !absent[i] && (state[i] == ONLINE || state[i] == STOP_FAILED) ->
+		state[i] = STOPPING
+	   }
+	:: d_step { !absent[i] && state[i] >= STOPPING && no_path[i] -> queued[i] = false } /* E14 */
+	:: d_step { !absent[i] && state[i] == STOPPING && DRAINED -> /* E13 */
+		mounted[i] = false;
+		stale[i] = stale[i] && queued[i];
+		state[i] = OFFLINE;
+		if /* E8 */
+		:: holder == i && !no_path[i] && CONFIRMED(0) && CONFIRMED(1) && CONFIRMED(2) ->
+			holder = NONE
+		:: else
+		fi
+	   }
+#ifdef MUTANT_COUNTS
+	:: d_step { !absent[i] && state[i] == STOPPING -> state[i] = OFFLINE }
+#else
+	:: d_step { !absent[i] && state[i] == STOPPING -> state[i] = STOP_FAILED }
+#endif
+	:: d_step { reset(); state[i] = OFFLINE; absent[i] = false } /* a reboot */
+#ifdef HANG
+	:: d_step { !absent[i] ->
+		absent[i] = true;
+#if defined(WATCHDOG) && !defined(MUTANT_UNGUARDED)
+		reset()
+#endif
+	   }
+	/* It stops what it has before it is a member again (S1, L8). */
+	:: d_step { absent[i] && !queued[i] -> reset(); state[i] = OFFLINE; absent[i] = false }
+#endif
+	od
+}

@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_TEST_STORY_INCOMPLETE_STOP_H
+#define HF_TEST_STORY_INCOMPLETE_STOP_H
+
+#include "tests/unit/core_world.h"
+
+static inline bool must_stop(const struct world *w, uint8_t node, uint16_t resource)
+{
+	return core_resource_must_stop(w->core[node], resource);
+}
+
+static inline node_mask unconfirmed(const struct world *w, uint8_t node, uint16_t resource)
+{
+	return core_resource_unconfirmed(w->core[node], resource);
+}
+
+/* The reason in the newest event group-stopping. */
+static inline uint64_t stop_cause(const struct world *w)
+{
+	return w->last[EVENT_GROUP_STOPPING].arg[0];
+}
+
+#endif

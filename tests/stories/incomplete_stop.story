@@ -1,0 +1,43 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Stops that hang or fail (docs/disk-stop.md). r0 is the disk, and r1 the service that uses it.
+use monitors
+include tests/stories/incomplete_stop.h
+
+define a disk and its service
+	two plain groups
+	for r in r0..r1: give $r stop_timeout_us=1min
+	start all
+
+story the disk is due to stop while its service still hangs
+	a disk and its service; not must_stop(n0, r0); set slow[n0]={r1}
+	n1 orders GROUP_STOP of g0 -> ACCEPTED; n0.r0 = RESOURCE_ONLINE
+	must_stop(n0, r0); not must_stop(n1, r0)
+	# a later command wants the group again, so queueing returns
+	n1 orders GROUP_START of g0 -> ACCEPTED; not must_stop(n0, r0)
+
+story so it is when the disk has failed, but not when only the service has
+	a disk and its service; set slow[n0]={r1}
+	r1 ends on n0; wait a moment; n0.r1 = RESOURCE_STOPPING; not must_stop(n0, r0)
+	r0 ends on n0; wait a moment; must_stop(n0, r0)
+
+story a failed stop is retried after a start command, when the disk below it has failed
+	a disk and its service; set stuck[n0]={r1}
+	n1 orders GROUP_STOP of g0; n1.g0.state = GROUP_STOP_FAILED
+	r0 ends on n0; n1 orders GROUP_START of g0 -> ACCEPTED
+	wait 31s; n0.r1 = RESOURCE_STOP_FAILED
+	set stuck[n0]={}; within 31s n1.g0.state = GROUP_ONLINE
+
+story a node that was lost is unconfirmed until it is back and has stopped the disk
+	a disk and its service; unconfirmed(n0, r0) = 0; unconfirmed(n1, r0) = {n0}
+	isolate n0; within 2s g0 on n1; unconfirmed(n1, r0) = {n0}; unconfirmed(n0, r0) = {n1,n2}
+	n1 orders GROUP_STOP of g0 -> ACCEPTED; unconfirmed(n1, r0) = {n0}
+	kill n0; reconnect n0; boot n0; within 5s unconfirmed(n1, r0) = 0
+
+story a node that left cleanly is confirmed
+	a disk and its service; n1 orders NODE_STOP for n0 -> ACCEPTED
+	within 2s g0 on n1; wait 1s; unconfirmed(n1, r0) = 0
+
+story a failure is not blamed on the command that moved the group earlier
+	a disk and its service; n1 orders GROUP_MOVE of g0 to n1 -> ACCEPTED; within 1s g0 on n1
+	wait 1s; for time in first second: wait 50ms; r1 ends on n1
+	stop_cause() = CAUSE_FAILURE

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Multipath queueing during a stop (docs/disk-stop.md, rules E14 and E15), with a simulated kernel
+ * and multipathd. */
+#include "disk/queueing.h"
+#include "include/disk.h"
+#include "include/proc.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/stat.h>
+
+#include "tests/unit/test.h"
+
+#define MAPS 3
+
+static struct {
+	struct dm_map map[MAPS];
+	bool configured[MAPS]; /* multipath.conf asks for queueing */
+	bool disabled[MAPS];   /* multipathd was told not to queue */
+	bool multipathd_down, dmsetup_missing, removed;
+	unsigned int calls;
+	char directory[64], note[80], journal[96], text[RESERVE_WHY_SIZE];
+} sys;
+
+/* The file system is on the first two maps; the third belongs to another group. */
+static const struct reserve_disks disks = {.n = 3, .name = {"dm-0", "dm-1", "sdb"}};
+
+int dm_map_read(const char *name, struct dm_map *ret)
+{
+	if (strncmp(name, "dm-", 3) != 0 || sys.removed)
+		return -ENXIO;
+	*ret = sys.map[name[3] - '0'];
+	return 0;
+}
+
+int dm_map_for_each(int (*each)(const char *name))
+{
+	return each("dm-0") || each("dm-1") || each("dm-2");
+}
+
+static off_t journal_size(void)
+{
+	struct stat st;
+
+	return stat(sys.journal, &st) < 0 ? -1 : st.st_size;
+}
+
+int proc_run(const struct proc_program *program, struct proc_output *)
+{
+	char *const *argv = program->argv;
+	bool kernel = strcmp(argv[0], "dmsetup") == 0;
+	int i = argv[kernel ? 2 : 3][strlen("lun")] - '0';
+
+	sys.calls++;
+	assert_true(program->limit_us > 0);
+	assert_true(journal_size() > 0); /* a kill at this point must not lose the map */
+	if (kernel ? sys.dmsetup_missing : sys.multipathd_down)
+		return 1;
+	if (kernel) {
+		sys.map[i].queueing = strcmp(argv[4], "queue_if_no_path") == 0;
+		return 0;
+	}
+	sys.disabled[i] = strcmp(argv[1], "disablequeueing") == 0;
+	sys.map[i].queueing = sys.configured[i] && !sys.disabled[i];
+	return 0;
+}
+
+/* multipathd sets the kernel's flag again at each path check. */
+static void check_paths(void)
+{
+	for (int i = 0; i < MAPS; i++)
+		sys.map[i].queueing = sys.configured[i] && !sys.disabled[i];
+}
+
+static int setup(void **)
+{
+	memset(&sys, 0, sizeof sys);
+	strcpy(sys.directory, "/tmp/hf-queueing-XXXXXX");
+	assert_non_null(mkdtemp(sys.directory));
+	snprintf(sys.note, sizeof sys.note, "%s/note", sys.directory);
+	snprintf(sys.journal, sizeof sys.journal, "%s" DISK_QUEUEING_SUFFIX, sys.note);
+	for (int i = 0; i < MAPS; i++) {
+		sys.map[i] = (struct dm_map){.working_paths = 2, .queueing = true};
+		snprintf(sys.map[i].alias, sizeof sys.map[i].alias, "lun%d", i);
+		sys.configured[i] = true;
+	}
+	return queueing_begin(sys.note);
+}
+
+static int teardown(void **)
+{
+	unlink(sys.journal);
+	return rmdir(sys.directory);
+}
+
+#define disable()    queueing_disable(sys.note, &disks, sys.text)
+#define restore(end) queueing_restore(sys.note, end, sys.text)
+
+TEST(only_own_maps_without_paths, setup, teardown)
+{
+	sys.map[0].working_paths = 1;
+	assert_int_equal(disable(), 0);
+	assert_int_equal(sys.calls, 0);
+	assert_false(queueing_is_in_the_way(&disks));
+
+	sys.map[1].working_paths = sys.map[2].working_paths = 0;
+	assert_int_equal(disable(), 1);
+	assert_string_equal(sys.text, "map lun1");
+	check_paths();
+	assert_true(sys.map[0].queueing && !sys.map[1].queueing && sys.map[2].queueing);
+	assert_int_equal(disable(), 0);
+	assert_string_equal(sys.text, "");
+
+	assert_int_equal(restore(true), 1);
+	check_paths();
+	assert_true(sys.map[1].queueing);
+	/* a round that began before the stop ended must not turn it off again */
+	assert_int_equal(disable(), 0);
+	assert_true(sys.map[1].queueing);
+	assert_int_equal(journal_size(), -1);
+}
+
+TEST(no_path_retry_fail_stays, setup, teardown)
+{
+	sys.configured[0] = false;
+	sys.map[0].working_paths = 0;
+	check_paths();
+	assert_int_equal(disable(), 0);
+	assert_int_equal(restore(true), 0);
+	assert_int_equal(sys.calls, 0);
+	assert_true(queueing_is_in_the_way(&disks));
+}
+
+TEST(map_of_another_group, setup, teardown)
+{
+	sys.map[2].working_paths = 0;
+	assert_true(queueing_is_in_the_way(&disks));
+	sys.map[2].queueing = false;
+	assert_false(queueing_is_in_the_way(&disks));
+}
+
+TEST(multipathd_does_not_answer, setup, teardown)
+{
+	sys.multipathd_down = true;
+	sys.map[0].working_paths = 0;
+	assert_int_equal(disable(), 1);
+	assert_false(sys.map[0].queueing);
+	check_paths(); /* it was only busy */
+	assert_int_equal(disable(), 0);
+	assert_false(sys.map[0].queueing);
+
+	assert_int_equal(restore(true), -EIO);
+	assert_true(sys.map[0].queueing);
+	assert_true(journal_size() > 0);
+	sys.multipathd_down = false;
+	assert_int_equal(restore(false), 1);
+	assert_int_equal(journal_size(), 0);
+}
+
+TEST(no_tool_works, setup, teardown)
+{
+	sys.multipathd_down = sys.dmsetup_missing = true;
+	sys.map[0].working_paths = 0;
+	assert_int_equal(disable(), -EIO);
+	assert_string_equal(sys.text, "cannot turn off queueing on map lun0");
+	sys.removed = true;
+	assert_int_equal(restore(true), 0);
+	assert_int_equal(journal_size(), -1);
+}
