@@ -96,15 +96,16 @@ static void check_stall(const struct audit *a, const struct stack_lun *lun)
 	}
 	if (stall->detect_s > STALL_ADVISED_S / 2)
 		report(a, DISK_FINDING_ADVICE,
-		       "if iSCSI path %s of map %s fails, I/O stalls %s, because NOP-Outs are off or "
-		       "slow. Run iscsiadm -m node -o update -n 'node.conn[0].timeo.noop_out_interval' "
+		       "if iSCSI path %s of map %s fails, I/O stalls %s, because NOP-Outs are off "
+		       "or slow. Run iscsiadm -m node -o update -n "
+		       "'node.conn[0].timeo.noop_out_interval' "
 		       "-v 5, the same for noop_out_timeout, and log in again",
 		       stall->path, lun->map, time);
 	if (stall->seconds == STACK_FOREVER ||
 	    stall->seconds - stall->detect_s > STALL_ADVISED_S / 2)
 		report(a, DISK_FINDING_ADVICE,
-		       "if %s path %s of map %s fails, I/O stalls %s. Set \"fast_io_fail_tmo 5\" in "
-		       "the section overrides of " RECONFIGURE,
+		       "if %s path %s of map %s fails, I/O stalls %s. Set \"fast_io_fail_tmo 5\" "
+		       "in the section overrides of " RECONFIGURE,
 		       stall->transport == STACK_ISCSI ? "iSCSI" : "Fibre Channel", stall->path,
 		       lun->map, time);
 }
@@ -147,8 +148,8 @@ static void check_lun(const struct audit *a, const struct stack_lun *lun)
 		       a->device, lun->name, lun->claimed_by, lun->claimed_by);
 	else if (!*lun->map && lun->n_paths > 1)
 		report(a, DISK_FINDING_ADVICE,
-		       "%s uses %s, one of %u paths to a LUN that has no multipath map, so it fails "
-		       "with that path. Start multipathd, run \"multipath -a /dev/%s; multipath\", "
+		       "%s uses %s, one of %u paths to a LUN that has no multipath map, so it "
+		       "fails with that path. Start multipathd, run \"multipath -a /dev/%s; multipath\", "
 		       "and use the map",
 		       a->device, lun->name, lun->n_paths, lun->name);
 	if (!*lun->map)
@@ -234,8 +235,8 @@ static void check_queueing(const struct audit *a, const struct stack_lun *lun,
 		       lun->map, advised);
 	else if (must_stop && queue_s > limit_s)
 		report(a, DISK_FINDING_ADVICE,
-		       "map %s queues I/O for %llu s when it has no path, longer than stop_timeout. "
-		       "Set \"no_path_retry %u\" in the section overrides of " RECONFIGURE,
+		       "map %s queues I/O for %llu s when it has no path, longer than "
+		       "stop_timeout. Set \"no_path_retry %u\" in the section overrides of " RECONFIGURE,
 		       lun->map, (unsigned long long)queue_s, advised);
 }
 
@@ -249,8 +250,8 @@ static void check_reservation_key(const struct audit *a, const struct stack_lun 
 
 	if (!has_files)
 		report(a, DISK_FINDING_UNKNOWN,
-		       "cannot read the reservation_key of map %s. Find out why this command fails: "
-		       "multipath -t",
+		       "cannot read the reservation_key of map %s. Find out why this command "
+		       "fails: multipath -t",
 		       lun->map);
 	else if (files.key != MULTIPATH_KEY_FILE)
 		report(a, DISK_FINDING_NOT_READY,
@@ -392,8 +393,8 @@ static void add_volume_group(const struct audit *a, struct stack *stack)
 		       a->device);
 	else if (r > 0)
 		report(a, DISK_FINDING_MISSING,
-		       "volume group %s of %s is not found. Correct the name, or connect its disks; "
-		       "to list the volume groups: vgs",
+		       "volume group %s of %s is not found. Correct the name, or connect its "
+		       "disks; to list the volume groups: vgs",
 		       volume.group, a->device);
 	else if (r < 0)
 		report(a, DISK_FINDING_UNKNOWN,
@@ -406,8 +407,8 @@ static void add_volume_group(const struct audit *a, struct stack *stack)
 	for (const char *device; (device = strsep(&rest, " \n"));)
 		if (*device && stack_add(stack, a->root, device) < 0)
 			report(a, DISK_FINDING_NOT_READY,
-			       "a physical volume of volume group %s is missing. Connect its LUN to "
-			       "this node; to see which one it is: pvs",
+			       "a physical volume of volume group %s is missing. Connect its LUN "
+			       "to this node; to see which one it is: pvs",
 			       volume.group);
 	check_volume(a, &volume);
 }
@@ -434,7 +435,8 @@ unsigned int audit_run(const struct audit *a)
 		check_multipath(a, &stack, first_map);
 	else if (!may_query && (first_map || a->lvm))
 		report(a, DISK_FINDING_ADVICE,
-		       "the multipath and LVM settings of %s were not checked. Run the check as root",
+		       "the multipath and LVM settings of %s were not checked. "
+		       "Run the check as root",
 		       a->device);
 	return propose_quorum_timeout_s(stack_stall_s(&stack));
 }

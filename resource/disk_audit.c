@@ -33,6 +33,7 @@ enum occasion {
 
 struct job {
 	const struct resource_config *resource; /* NULL: the quorum disk */
+	enum occasion occasion;
 	struct proc_watch watch;
 	struct proc_output output;
 	char text[OUTPUT_SIZE];
@@ -102,10 +103,11 @@ static bool is_error(const struct config *config, const struct resource_config *
 	return r && !may_appear && (kind == DISK_FINDING_MISSING || occasion == APPLY);
 }
 
-static void add_finding(const struct config *config, const struct resource_config *r,
-			enum disk_finding kind, const char *text, enum occasion occasion,
-			struct config_report *report)
+static void add_finding(const struct config *config, const struct job *job, enum disk_finding kind,
+			const char *text, struct config_report *report)
 {
+	const struct resource_config *r = job->resource;
+	enum occasion occasion = job->occasion;
 	bool warning = !is_error(config, r, kind, occasion);
 	const char *where = occasion == CHECK_ELSEWHERE ? "if this machine is a node: " : "";
 
@@ -122,13 +124,13 @@ static void finish(const struct config *config, struct job *job, enum occasion o
 {
 	char *line = job->text, *end;
 
+	job->occasion = occasion;
 	proc_watch_wait(&job->watch);
 	job->text[job->output.n] = '\0';
 	for (; (end = strchr(line, '\n')); line = end + 1) {
 		*end = '\0';
 		if (line[0] && line[1] == ' ')
-			add_finding(config, job->resource, (enum disk_finding)line[0], line + 2,
-				    occasion, report);
+			add_finding(config, job, (enum disk_finding)line[0], line + 2, report);
 	}
 	if (proc_is_good(&job->watch.end))
 		return;
@@ -136,7 +138,7 @@ static void finish(const struct config *config, struct job *job, enum occasion o
 		       "the check of its storage did not finish (%s). Look for a disk without a "
 		       "working path (multipath -ll), and try again",
 		       job->watch.end.text);
-	add_finding(config, job->resource, DISK_FINDING_UNKNOWN, job->text, occasion, report);
+	add_finding(config, job, DISK_FINDING_UNKNOWN, job->text, report);
 }
 
 /* ---- resources ---- */
@@ -213,37 +215,35 @@ static void audit_quorum_disk(const struct config *config, enum occasion occasio
 
 /* ---- config check ---- */
 
-/* Returns the name of this machine in the configuration, or NULL. The daemon goes by the host name
+/* Returns the index of this machine among the nodes, or a negative number. The daemon goes by the host name
  * unless it is started with another name; then the addresses of the links tell. */
-static const char *find_own_node(const struct config *config)
+static int find_own_node(const struct config *config)
 {
 	char host[HOST_NAME_MAX + 1] = "";
-	int named = gethostname(host, sizeof host - 1) < 0 ? -1 : config_find_node(config, host);
-	const char *found = NULL;
+	int found = gethostname(host, sizeof host - 1) < 0 ? -1 : config_find_node(config, host);
 	struct ifaddrs *all;
 
-	if (named >= 0)
-		return config->nodes[named].name;
-	if (getifaddrs(&all) < 0)
-		return NULL;
-	for (uint8_t n = 0; n < config->n_nodes && !found; n++)
+	if (found >= 0 || getifaddrs(&all) < 0)
+		return found;
+	for (uint8_t n = 0; n < config->n_nodes && found < 0; n++)
 		for (uint8_t k = 0; k < config->nodes[n].n_links; k++)
 			for (const struct ifaddrs *i = all; i; i = i->ifa_next)
 				if (i->ifa_addr &&
 				    address_equal(i->ifa_addr, &config->nodes[n].link[k]))
-					found = config->nodes[n].name;
+					found = n;
 	freeifaddrs(all);
 	return found;
 }
 
 void disk_audit_all(const struct config *config, struct config_report *report)
 {
-	const char *node = find_own_node(config);
-	enum occasion occasion = node ? CHECK_ON_NODE : CHECK_ELSEWHERE;
+	int node = find_own_node(config);
+	enum occasion occasion = node >= 0 ? CHECK_ON_NODE : CHECK_ELSEWHERE;
 	bool selected[RESOURCES_MAX] = {false};
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		selected[i] = !node || may_run_on(config, &config->resources[i], node);
+		selected[i] = node < 0 ||
+			      may_run_on(config, &config->resources[i], config->nodes[node].name);
 	audit_quorum_disk(config, occasion, report);
 	audit_resources(config, selected, occasion, report);
 }

@@ -2,8 +2,8 @@
 /*
  * This node's part in a change of the configuration (apply.h has the picture), in three parts:
  *
- *   1. What a new one costs (rules C4, J7 to J9): which resources have to stop first, and whether
- *      this process can take it, or only its successor, or none while the cluster runs.
+ *   1. What a new one costs (rules C4, J7 to J9): whether this process can take it, or only its
+ *      successor, or none while the cluster runs. config_stops.c says what has to stop first.
  *   2. Its life: it is checked and kept, told to the core as ready, agreed on, and, once
  *      agent/swap.c has put it in force, written to the file. People may change that by hand.
  *   3. The methods that bring it, from ConfigReserve to ConfigCommit. Begin to read there.
@@ -38,98 +38,6 @@
 #define ANSWER_GRACE_US	 (500 * USEC_PER_MSEC)
 #define CHECK_US	 (30 * USEC_PER_SEC)
 #define GET_PART	 (32 * 1024)
-
-/* ---- what has to stop first ---- */
-
-/* The resource was told to stop, and does not: its own stop program need not be what helps. */
-static bool is_stuck(const struct host *host, uint16_t resource, uint8_t node)
-{
-	enum resource_state state = core_resource_state(host->core, resource, node);
-	struct core_group_info info;
-
-	core_group_info(host->core, host->config->resources[resource].group, HA_TIME_ZERO, &info);
-	return (info.intent.wanted == WANTED_OFFLINE || info.intent.paused) &&
-	       (state == RESOURCE_STOP_FAILED || state == RESOURCE_STOPPING);
-}
-
-/* The volume that this resource is loses its copy on that node (docs/volumes.md, U17). */
-static bool loses_copy(const struct config *from, const struct config *to, uint16_t resource,
-		       uint8_t node)
-{
-	uint8_t v = from->resources[resource].volume;
-	const struct volume_config *was = v < from->n_volumes ? &from->volumes[v] : NULL;
-	int now = was ? config_volume_by_id(to, was->id) : -1;
-
-	return now >= 0 && config_copy_of(from, was, node) == CONFIG_COPY_USED &&
-	       config_copy_of(to, &to->volumes[now], node) != CONFIG_COPY_USED;
-}
-
-static bool is_named(const struct config *config, const struct group_config *group,
-		     const char *node)
-{
-	for (uint8_t i = 0; i < group->n_nodes; i++)
-		if (strcmp(config->nodes[group->nodes[i]].name, node) == 0)
-			return true;
-	return false;
-}
-
-/* The database that this resource is has no copy on that node any more. */
-static bool loses_database(const struct config *from, const struct config *to, uint16_t resource,
-			   uint8_t node)
-{
-	for (uint8_t i = 0; i < from->n_databases; i++)
-		for (uint8_t k = 0; k < to->n_databases; k++) {
-			const struct group_config *group =
-				&to->groups[to->resources[to->databases[k].resource].group];
-
-			if (from->databases[i].resource == resource &&
-			    from->databases[i].id == to->databases[k].id)
-				return !is_named(to, group, from->nodes[node].name);
-		}
-	return false;
-}
-
-bool apply_can_take(const struct host *host, const struct config *config, uint8_t node, bool leave,
-		    char why[APPLY_PROBLEM])
-{
-	const struct config *from = host->config;
-
-	for (uint16_t i = 0; i < from->n_resources; i++) {
-		const struct resource_config *r = &from->resources[i];
-		const char *group = from->groups[r->group].name, *at = from->nodes[node].name;
-		enum resource_state state = core_resource_state(host->core, i, node);
-		enum config_fate fate;
-
-		if (state == RESOURCE_OFFLINE)
-			continue;
-		if (loses_copy(from, config, i, node) ||
-		    (state != RESOURCE_STANDBY && loses_database(from, config, i, node))) {
-			(void)snprintf(why, APPLY_PROBLEM,
-				       "group %s uses the copy of its data on %s, which is to go. "
-				       "Move it first: holdfast group move %s",
-				       group, at, group);
-			return false;
-		}
-		fate = config_fate(from, config, i);
-		if (fate == CONFIG_KEEPS)
-			continue;
-		if (!is_stuck(host, i, node))
-			(void)snprintf(why, APPLY_PROBLEM,
-				       "group %s must be stopped first: its resource %s is changed "
-				       "or removed, and runs on %s",
-				       group, r->name, at);
-		else if (fate == CONFIG_REMOVES && !leave)
-			(void)snprintf(why, APPLY_PROBLEM,
-				       "resource %s of group %s has not stopped on %s, and may "
-				       "still run there afterwards. Stop it by hand, or accept "
-				       "that: --leave-running",
-				       r->name, group, at);
-		else
-			continue;
-		return false;
-	}
-	return true;
-}
 
 /* ---- which process can take it ---- */
 

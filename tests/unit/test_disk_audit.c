@@ -21,7 +21,8 @@ static unsigned int proposed_s;
 static const char tree[] =
 	"mkdir -p bin dev/mapper dev/san sys/class/block; cd sys\n"
 	"put() { mkdir -p ${1%/*}; echo $2 >$1; }\n"
-	"block() { mkdir -p devices/$1; ln -s ../../devices/$1 class/block/; : >../dev/${1##*/}; }\n"
+	"block() { mkdir -p devices/$1; ln -s ../../devices/$1 class/block/\n"
+	"  : >../dev/${1##*/}; }\n"
 	"path() { block $1/block/$2; ln -s ../.. devices/$1/block/$2/device\n"
 	"  put devices/$1/timeout 30; put devices/$1/wwid naa.$3\n"
 	"  put class/block/$2/holders/$3; put class/block/$3/slaves/$2; }\n"
