@@ -55,6 +55,13 @@ unsigned int disk_count_paths(const char *name)
 	return PATHS;
 }
 
+/* No test here has paths in sysfs. Without this stub the linker would take the real below.c. */
+int disks_add(struct reserve_disks *disks, const char *name)
+{
+	(void)disks, (void)name;
+	return 0;
+}
+
 bool proc_find(const char *name, char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, "/usr/sbin/%s", name);
