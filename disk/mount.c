@@ -96,6 +96,15 @@ static bool point_is_hidden(const char *path, int id)
 	return st.stx_mask & STATX_MNT_ID && st.stx_mnt_id != (uint64_t)id;
 }
 
+/* XFS shuts down after a failed log write. Its mount options do not show that, but stat(2) fails. */
+static bool point_is_shut_down(const char *path)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_TYPE, &st) < 0 &&
+	       errno == EIO;
+}
+
 /*
  * A path to a hidden mount point, for as long as the returned descriptor is open. `around`: the
  * mount point of the mount within which it lies. -errno. No path leads to a folder below a mount.
@@ -605,17 +614,25 @@ static enum mount_result start(struct work *w)
 
 static bool was_given_up(const struct mount *wanted, struct libmnt_fs *fs);
 
+/* Our mount is still there, and the kernel has given its file system up after I/O errors. */
+static bool has_failed(const struct mount *wanted)
+{
+	char ignored[MOUNT_WHY_SIZE];
+	_cleanup_(done) struct work w = {.wanted = wanted, .why = ignored};
+
+	return begin(&w) && w.noted && is_ours(&w, at_mount_point(&w)) &&
+	       (was_given_up(wanted, at_mount_point(&w)) ||
+		point_is_shut_down(wanted->mount_point));
+}
+
 /* A mount that is of no use: an earlier stop has left it, and others have had the disk since (E6)
  * or its I/O was failed (E14); or another mount hides it (G31). */
 static bool is_dead(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
 {
 	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
 
-	if (!begin(&w))
-		return false;
-	if (w.noted && is_ours(&w, at_mount_point(&w)) && was_given_up(wanted, at_mount_point(&w)))
-		return true;
-	return (w.noted && look_at_disks(&w) == RESERVE_TAKEN) || is_hidden(&w);
+	return has_failed(wanted) ||
+	       (begin(&w) && ((w.noted && look_at_disks(&w) == RESERVE_TAKEN) || is_hidden(&w)));
 }
 
 enum mount_result mount_start(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
@@ -623,11 +640,11 @@ enum mount_result mount_start(const struct mount *wanted, char why[static MOUNT_
 	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
 	enum mount_result result;
 
-	if (is_dead(wanted, why))
-		(void)mount_stop(wanted, why);
+	if (is_dead(wanted, why) && mount_stop(wanted, why) != MOUNT_DONE && has_failed(wanted))
+		return MOUNT_FAILED;
 	why[0] = '\0';
-	(void)!queueing_begin(
-		wanted->note); /* the note cannot be written either, and that is said */
+	/* If this fails, so does writing the note, which reports it. */
+	(void)!queueing_begin(wanted->note);
 	result = start(&w);
 	/* another start or stop on the same disk may have met this one */
 	if (result == MOUNT_DONE && w.disks.n &&
@@ -689,14 +706,18 @@ static bool unmount(struct work *w, struct libmnt_fs *fs)
 	while (umount2(target, how) < 0) {
 		if (errno == EINVAL || errno == ENOENT)
 			break; /* somebody else has done it */
-		if (errno != EBUSY || statx(AT_FDCWD, target, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT,
-					    STATX_TYPE, &st) < 0) {
+		if (errno == EBUSY && statx(AT_FDCWD, target, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT,
+					    STATX_TYPE, &st) == 0) {
+			/* it has just gone: this is the folder below, which all may use */
+			if (st.stx_attributes_mask & ~st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+				break;
+			users.device = makedev(st.stx_dev_major, st.stx_dev_minor);
+		} else if (errno == EIO && is_ours(w, fs)) { /* see point_is_shut_down() */
+			users.device = mnt_fs_get_devno(fs);
+		} else {
 			say(w, "cannot unmount %.40s: %.32s", target, strerror(errno));
 			return false;
 		}
-		if (st.stx_attributes_mask & ~st.stx_attributes & STATX_ATTR_MOUNT_ROOT)
-			break; /* it has just gone: this is the folder below, which all may use */
-		users.device = makedev(st.stx_dev_major, st.stx_dev_minor);
 		if (!proc_users_press(&users)) {
 			say(w, "%.40s is used by the kernel (NFS, a loop device, swap)", target);
 			return false;
@@ -801,14 +822,37 @@ static bool deactivate(struct work *w)
 	return false;
 }
 
-static bool is_stranded(const struct work *w)
+/* The disks on which this resource can have I/O queued. An LVM command writes to all disks of a
+ * reserved volume group, not only to those below the file system. */
+static struct reserve_disks disks_in_use(const struct work *w)
 {
 	struct reserve_disks disks = {0};
 	char ignored[MOUNT_WHY_SIZE];
 
 	if (w->device && reserve_add_disks(&disks, w->device, ignored) < 0)
 		disks.n = 0;
+	if (w->note.node.cluster && *w->note.node.cluster)
+		reserved_set_add_to(w->wanted->note, &disks);
+	return disks;
+}
+
+static bool is_stranded(const struct work *w)
+{
+	const struct reserve_disks disks = disks_in_use(w);
+
 	return queueing_is_in_the_way(&disks);
+}
+
+/* Rule E14. The unmount does not wait for the writes of an LVM command, or of a thin pool. */
+static bool fail_queued_io(struct work *w)
+{
+	const struct reserve_disks disks = disks_in_use(w);
+	char why[MOUNT_WHY_SIZE];
+
+	if (queueing_disable(w->wanted->note, &disks, why) >= 0)
+		return true;
+	say(w, "%s", why);
+	return false;
 }
 
 /* Rule E13: MOUNT_DONE means that this node has no write left for the disk, in any cache or queue.
@@ -825,11 +869,11 @@ static enum mount_result stop(struct work *w)
 	if (!unmount_all(w) || !free_device(w))
 		return MOUNT_FAILED;
 	w->stranded = is_stranded(w);
-	if (!deactivate(w))
+	if ((w->stranded && !fail_queued_io(w)) || !deactivate(w))
 		return MOUNT_FAILED;
 	(void)unlink(w->wanted->note); /* -ENOENT: it was not mounted */
 	leave_disks(w);
-	/* The daemon may exit right after this stop. If it stays, it retries and reports a failure. */
+	/* The daemon may exit right after this stop. If it stays, it retries after a failure. */
 	(void)queueing_restore(w->wanted->note, true, ignored);
 	return MOUNT_DONE;
 }
@@ -837,15 +881,13 @@ static enum mount_result stop(struct work *w)
 enum mount_result mount_unblock(const struct mount *wanted, char why[static MOUNT_WHY_SIZE])
 {
 	_cleanup_(done) struct work w = {.wanted = wanted, .why = why};
-	char ignored[MOUNT_WHY_SIZE];
 
 	why[0] = '\0';
 	note_read(wanted->note, &w.note); /* not begin(), which opens and flushes the device */
 	if (w.note.device)
 		(void)!queueing_begin(wanted->note); /* an older version may have mounted it */
 	w.device = w.note.device ? strdup(w.note.device) : mnt_resolve_spec(wanted->device, NULL);
-	if (!w.device || reserve_add_disks(&w.disks, w.device, ignored) < 0)
-		return MOUNT_DONE; /* nothing is queued for a device that does not exist */
+	w.disks = disks_in_use(&w);
 	return queueing_disable(wanted->note, &w.disks, why) < 0 ? MOUNT_FAILED : MOUNT_DONE;
 }
 
@@ -922,6 +964,10 @@ enum mount_result mount_look(const struct mount *wanted, bool read, char why[sta
 		return ours == RESERVE_TAKEN ? MOUNT_GONE : MOUNT_FAILED;
 	if (was_given_up(wanted, fs)) {
 		say(&w, "it has become read-only, as after an error of the disk");
+		return MOUNT_GONE;
+	}
+	if (point_is_shut_down(wanted->mount_point)) {
+		say(&w, "the file system has shut down, as after an error of the disk");
 		return MOUNT_GONE;
 	}
 	return read && !can_be_read(&w) ? MOUNT_GONE : MOUNT_DONE;

@@ -99,6 +99,15 @@ int reserved_set_save(const struct reserved_set *set, const struct reserve_disks
 	return store(set, &record, why);
 }
 
+void reserved_set_add_to(const char *note, struct reserve_disks *disks)
+{
+	struct record record;
+
+	(void)load(&(struct reserved_set){.note = note}, &record);
+	for (size_t i = 0; i < record.disks.n; i++)
+		(void)disks_add(disks, record.disks.name[i]);
+}
+
 static struct reserve_disks only(const char *name)
 {
 	struct reserve_disks one = {0};

@@ -21,6 +21,8 @@ struct reserved_set {
 _must_check_ int reserved_set_save(const struct reserved_set *set,
 				   const struct reserve_disks *disks,
 				   char why[static RESERVE_WHY_SIZE]);
+/* Adds the recorded disks of the resource with this note, if there is a record. Reads no disk. */
+void reserved_set_add_to(const char *note, struct reserve_disks *disks);
 /* As reserve_look() for the disks below the device, but a disk that has joined is no loss. With
  * `update`, reserves the disks that have joined and releases those that have left. */
 _must_check_ enum reserve_result reserved_set_look(const struct reserved_set *set, bool update,

@@ -6,13 +6,16 @@
 #include "util/parse.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/sysmacros.h>
 #include <time.h>
 
@@ -22,13 +25,27 @@
 #define KILL_ROUNDS 10	/* between two looks for who is left */
 #define MISSED_MAX  3	/* what was killed may take its time */
 
+/* XFS fails stat(2) once it has shut down after I/O errors. Its file system ID is the device. */
+static bool is_on_failed_xfs(int folder, const char *name, dev_t device)
+{
+	_cleanup_close_ int fd = openat(folder, name, O_PATH | O_CLOEXEC);
+	struct statfs fs;
+	uint32_t id[2];
+
+	if (fd < 0 || fstatfs(fd, &fs) < 0 || fs.f_type != XFS_SUPER_MAGIC)
+		return false;
+	memcpy(id, &fs.f_fsid, sizeof id);
+	return id[0] == device;
+}
+
 /* Never asks a server: the file may be on another file system, which hangs. */
 static bool is_on(int folder, const char *name, const struct proc_users *users)
 {
 	struct statx st;
 
 	if (statx(folder, name, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_TYPE, &st) < 0)
-		return false;
+		return errno == EIO && users->of != PROC_USERS_OF_DEVICE &&
+		       is_on_failed_xfs(folder, name, users->device);
 	if (users->of == PROC_USERS_OF_DEVICE)
 		return S_ISBLK(st.stx_mode) &&
 		       makedev(st.stx_rdev_major, st.stx_rdev_minor) == users->device;

@@ -371,6 +371,30 @@ TEST(lazy_unmount, setup, teardown)
 	assert_non_null(strstr(f->why, "ended sleep ("));
 }
 
+/* Failed I/O shuts XFS down (rule E14), and stat(2) then fails for each of its files. */
+TEST(xfs_shutdown, setup, teardown)
+{
+	struct fixture *f = *state;
+	char pid[16];
+
+	if (shell(f, "grep -qw xfs /proc/filesystems && command -v mkfs.xfs >/dev/null", NULL, 0))
+		skip();
+	do_(f, "truncate -s 320M img; losetup -c $L; mkfs.xfs -q -f $L");
+	assert_int_equal(start(f), MOUNT_DONE);
+	run_user(f, "exec sleep 1000 3>$M/file >&- 2>&-", pid);
+	do_(f, "xfs_io -x -c shutdown $M");
+	assert_int_equal(mount_look(&f->wanted, false, f->why), MOUNT_GONE);
+	assert_non_null(strstr(f->why, "has shut down"));
+	assert_int_equal(stop(f), MOUNT_DONE);
+	assert_non_null(strstr(f->why, "ended sleep ("));
+
+	/* a start does not go on with such a mount */
+	assert_int_equal(start(f), MOUNT_DONE);
+	do_(f, "xfs_io -x -c shutdown $M");
+	assert_int_equal(start(f), MOUNT_DONE);
+	do_(f, "touch $M/file");
+}
+
 /* One of several devices of btrfs: not all could be reserved. */
 TEST(parts, setup, teardown)
 {
