@@ -3,7 +3,7 @@
 
 #include "include/disk.h"
 #include "resource/disk.h"
-#include "resource/types.h"
+#include "resource/internal.h"
 #include "util/clock.h"
 #include "util/log.h"
 
@@ -95,6 +95,17 @@ static bool has_maps_to_restore(const struct config *config, const struct resour
 	return stat(path, &st) == 0 && st.st_size > 0;
 }
 
+/* The disk can become due to stop while a service already hangs in its own stop. No operation
+ * begins then, so nothing would call unblock_wake(). */
+static bool has_stop_in_progress(const struct resources *r, uint16_t group)
+{
+	for (uint16_t i = 0; i < r->host.config->n_resources; i++)
+		if (resources_at(r, i)->group == group && r->runs[i].operation &&
+		    (r->runs[i].stop || r->runs[i].demote))
+			return true;
+	return false;
+}
+
 /* Returns whether the disk needs another round. */
 static bool serve(struct unblock *u, uint16_t index)
 {
@@ -109,7 +120,7 @@ static bool serve(struct unblock *u, uint16_t index)
 		return true;
 	host->describe(index, &context, host->userdata);
 	if (!context.must_stop && !has_maps_to_restore(host->config, disk))
-		return false;
+		return has_stop_in_progress(u->resources, disk->group);
 	if (context.must_stop || ha_time_reached(task->retry_at, clock_boot()))
 		begin_job(u, disk, task, !context.must_stop);
 	return true;

@@ -21,7 +21,7 @@ _must_check_ int unblock_new(struct resources *resources, struct unblock **ret);
 /* Accepts NULL. Returns NULL. */
 struct unblock *unblock_free(struct unblock *unblock);
 /* Call this when a stop begins or an operation is aborted. Rounds then run until no disk is due to
- * stop and all queueing is restored. */
+ * stop, no stop is in progress in a group with a disk, and all queueing is restored. */
 void unblock_wake(struct unblock *unblock);
 
 #endif

@@ -4,6 +4,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import time
 
 import pytest
 
@@ -251,10 +252,15 @@ def test_incomplete_stop(use_cluster):
     owner = c.group('n1', 'db')['current']
     target = other(c, owner)
 
-    # E14: queued I/O is failed while the service still hangs, before the disk's own stop.
+    # E14: queued I/O is failed while the service still hangs, before the disk's own stop. The
+    # service hangs already when the group is stopped, so that command begins no operation.
     hold = pathlib.Path(c.dir, 'hold')
     hold.touch()
     stops = len(c.calls(owner, 'stop'))
+    c.cli(owner, 'resource', 'stop', 'sdb')
+    c.wait('the stop of the service', lambda: c.events(owner, 'resource-stopping'))
+    time.sleep(1)  # the first round passes; a delay here can only hide the defect
+    check(not c.calls(owner, 'unblock'), 'I/O was failed although the disk is to stay')
     c.cli(owner, 'group', 'stop', 'db')
     c.wait('queued I/O to be failed', lambda: c.calls(owner, 'unblock'))
     check(len(c.calls(owner, 'stop')) == stops, 'the disk stopped before its service')
