@@ -207,8 +207,8 @@ static void check_queueing(const struct audit *a, const struct stack_lun *lun,
 	enum multipath_queueing queueing =
 		multipath_queueing_parse(output->maps, lun->name, &checks);
 	uint64_t limit_s = a->timeout_us / USEC_PER_SEC, queue_s;
-	/* Without a reservation, the other nodes wait for the stop (rule E13). */
-	bool must_stop = !a->reservation && limit_s > 0;
+	/* The other nodes wait for the stop (rule E13), even if E14 cannot fail the queue. */
+	bool must_stop = limit_s > 0;
 
 	(void)multipath_conf_parse(output->daemon ?: "", lun->wwid, &settings);
 	queue_s = must_stop && limit_s / 2 < QUEUE_ADVISED_S ? limit_s / 2 : QUEUE_ADVISED_S;

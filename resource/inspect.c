@@ -96,11 +96,11 @@ static void inspect_disks(const struct config *config, struct config_report *rep
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
 
-		if (r->type != &resource_disk)
+		/* other nodes do not wait for the stop of a file system on a volume (U10) */
+		if (r->type != &resource_disk || disk_on_volume(r->own))
 			continue;
-		if (!r->type->lets_go(r)) /* else others do not wait for the stop */
-			check_wait(r, report);
-		else if (!disk_on_volume(r->own) && geteuid() == 0)
+		check_wait(r, report);
+		if (resource_reserves(r) && geteuid() == 0)
 			test_reservation(config, r, report);
 	}
 }
