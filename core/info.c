@@ -206,7 +206,9 @@ node_mask core_resource_unconfirmed(const struct core *c, uint16_t resource)
 		if (is_self(c, n))
 			continue;
 		if (own(c)->installed.epoch && node_mask_has(own(c)->installed.members, n)) {
-			stopped = c->peers[n].resources[resource].state == RESOURCE_OFFLINE;
+			/* A version without path checks also reports a failed stop as done. */
+			stopped = c->peers[n].resources[resource].state == RESOURCE_OFFLINE &&
+				  connectivity_of(c, n).checks_paths;
 		} else {
 			if (own(c)->installed.epoch)
 				proof = place_proof(c, n, &at);

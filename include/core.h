@@ -650,7 +650,8 @@ enum resource_state core_resource_state(const struct core *core, uint16_t resour
 bool core_resource_must_stop(const struct core *core, uint16_t resource);
 /*
  * The other nodes on which the resource is not confirmed to be stopped: members that do not report
- * it offline, and absent nodes of its group that are not known to be off (rule E8).
+ * it offline or run an older version, and absent nodes of its group that are not known to be off
+ * (rule E8).
  */
 node_mask core_resource_unconfirmed(const struct core *core, uint16_t resource);
 

@@ -184,11 +184,16 @@ static void collect_group(const struct question *q, uint16_t g)
 				   fact->state == GROUP_OFFLINE;
 }
 
-/* Rule E16: the nodes that have not released a reserved disk, and have not been reset. */
+/* Rule E16: the nodes that only a reservation keeps from writing to a shared disk. That is the
+ * resource's own reservation, or the one by which a fence device has cut the node off (X13). */
 static node_mask late_writers(const struct question *q, uint16_t disk)
 {
+	const struct resource_config *r = &q->config->resources[disk];
+	struct shared_disk shared;
 	node_mask found = 0;
 
+	if (!r->type || !r->type->shared_disk || !r->type->shared_disk(r, &shared))
+		return 0;
 	for (uint8_t n = 0; n < q->config->n_nodes; n++) {
 		enum resource_state state = core_resource_state(q->core, disk, n);
 		struct core_peer_info peer;
@@ -196,6 +201,8 @@ static node_mask late_writers(const struct question *q, uint16_t disk)
 		if (state == RESOURCE_OFFLINE)
 			continue;
 		core_peer_info(q->core, n, q->now, &peer);
+		if (!shared.reservation && peer.proof != PROOF_CUT_OFF)
+			continue;
 		if (peer.proof == PROOF_NOT_CONFIRMED) /* a member, or its lease may last */
 			found |= state == RESOURCE_STOP_FAILED ? node_bit(n) : 0;
 		else if ((!proof_is_off(peer.proof) || peer.proof == PROOF_CUT_OFF) &&
@@ -218,8 +225,7 @@ static void collect_resources(const struct question *q)
 
 		bit = i > 0 && resource[-1].group == resource->group ? bit + 1 : 0;
 		group->n_resources++;
-		if (resource_reserves(resource))
-			group->late_writers |= late_writers(q, i);
+		group->late_writers |= late_writers(q, i);
 		if (group->current < config->n_nodes &&
 		    core_resource_state(q->core, i, group->current) == RESOURCE_STOPPING)
 			group->stopping = resource->name;

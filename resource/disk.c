@@ -283,7 +283,7 @@ static void add_order(struct env_builder *b, const struct config *config,
 	env_add(b, "node=%s", config->nodes[context->node].name);
 	add_nodes(b, "nodes", config, UINT32_MAX);
 	env_add(b, "epoch=%" PRIu64, context->epoch);
-	if (order->stop && context->unconfirmed)
+	if (context->unconfirmed) /* a start may have to stop a dead mount first */
 		add_nodes(b, "unconfirmed", config, context->unconfirmed);
 	if (config->quorum_disk.device)
 		env_add(b, "quorum=%s", config->quorum_disk.device);
