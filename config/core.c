@@ -119,17 +119,6 @@ static void monitor_to_core(const struct config *config, const struct monitor_co
 				 (monitor->before_final ? 1 << STAGE_FINAL : 0));
 }
 
-/* Rule E13: a node that cannot release a reserved disk may write to it later, unless it is reset.
- * The retries spare it a reset for a passing obstacle. */
-static void reset_after_failed_stop(const struct config *config, struct core_resource_config *disk)
-{
-	if (disk->stop_final != FINAL_NONE || !config->watchdog.device)
-		return;
-	disk->stop_final = FINAL_WATCHDOG_RESET;
-	if (disk->stop_retries == 0)
-		disk->stop_retries = 1;
-}
-
 /* Objects of the file begin with what the core knows of them. */
 static void objects_to_core(const struct config *config, struct core_config *ret)
 {
@@ -142,8 +131,9 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		memcpy(&ret->resources[i], &config->resources[i], sizeof ret->resources[i]);
 		ret->resources[i].address = config->resources[i].fip;
-		if (resource_reserves(&config->resources[i]))
-			reset_after_failed_stop(config, &ret->resources[i]);
+		ret->resources[i].reset_if_blocking = resource_reserves(&config->resources[i]) &&
+						      config->watchdog.device &&
+						      config->resources[i].stop_final == FINAL_NONE;
 	}
 	for (uint16_t i = 0; i < config->n_monitors; i++)
 		monitor_to_core(config, &config->monitors[i], &ret->monitors[i]);

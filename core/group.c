@@ -117,6 +117,17 @@ static bool is_handed_over(const struct core *c, const struct group *g)
 	return g->let_go.us && ha_time_since(c->now, g->let_go) < HAND_OVER_US;
 }
 
+/* After a failure the row still has the cause that brought the group here. */
+static uint8_t stop_cause(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups[group];
+	const struct group_intent *row = &c->intents[group];
+
+	if (row->owner != c->self || g->failed_attempt != row->attempt)
+		return row->cause;
+	return g->storage.gave_up ? (uint8_t)CAUSE_LINK : g->failed_cause;
+}
+
 static void set_goal(struct core *c, uint16_t group, bool run)
 {
 	struct group *g = &c->groups[group];
@@ -129,10 +140,7 @@ static void set_goal(struct core *c, uint16_t group, bool run)
 	g->proven = run &&
 		    (row->cause == CAUSE_FAILOVER || row->cause == CAUSE_LEAVE ||
 		     row->cause == CAUSE_LINK || is_handed_over(c, g) || alone_ignores_replies(c));
-	/* After a failure the row still has the cause that brought the group here. */
-	g->cause = !run && row->owner == c->self && g->failed_attempt == row->attempt
-			   ? g->failed_cause
-			   : row->cause;
+	g->cause = run ? row->cause : stop_cause(c, group);
 	g->goal_since = c->now;
 	if (run)
 		g->order = row->request;
@@ -437,6 +445,36 @@ static void start_ended(struct core *c, uint16_t index, bool ok, const char *tex
 		say_retry(c, index, r->failures, cfg->start_retries, false);
 }
 
+/* Nothing but this node's failed stop keeps the group from starting on another node. */
+static bool blocks_takeover(const struct core *c, uint16_t group)
+{
+	const struct group_intent *row = &c->intents[group];
+	uint16_t other;
+
+	return row->wanted == WANTED_ONLINE && row->owner == NODE_NONE &&
+	       place_block(c, group, &other) == GROUP_BLOCK_NONE &&
+	       place_other(c, group, ~node_bit(c->self)) != NODE_NONE;
+}
+
+/*
+ * Rule E13. The blocked group already protects the data, and a reset ends every group of this node.
+ * So the reset waits until the stop has had STOP_RETRY_US, and until a takeover depends on it.
+ */
+static void reset_if_blocking(struct core *c, const struct final_origin *origin)
+{
+	struct resource *r = &c->resources[origin->resource];
+	uint8_t retries = c->cfg.resources[origin->resource].stop_retries;
+	uint8_t attempt = c->intents[origin->group].attempt;
+	bool had_time =
+		r->stop_tries > retries || ha_time_since(c->now, r->started) >= STOP_RETRY_US;
+
+	r->stop_tries = (uint8_t)(retries + 1);
+	if (had_time && r->stop_final_attempt != attempt && !core_suspended(c) &&
+	    blocks_takeover(c, origin->group) &&
+	    group_final(c, FINAL_WATCHDOG_RESET, false, origin))
+		r->stop_final_attempt = attempt;
+}
+
 /* Rule G15: again at once, then the final action, then from time to time. */
 static void stop_failed(struct core *c, uint16_t index)
 {
@@ -457,6 +495,8 @@ static void stop_failed(struct core *c, uint16_t index)
 	}
 	r->deadline = ha_time_add(c->now, STOP_RETRY_US);
 	r->passed = cfg->stop_final == FINAL_CONTINUE;
+	if (cfg->reset_if_blocking)
+		reset_if_blocking(c, &origin);
 	if (r->stop_final_attempt == attempt || cfg->stop_final == FINAL_NONE ||
 	    core_suspended(c)) /* rule O1: the final action waits for a later try */
 		return;

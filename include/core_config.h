@@ -87,6 +87,8 @@ struct core_resource_config {
 	uint8_t start_final;  /* enum final_action */
 	uint8_t stop_final;
 	bool final_alone; /* final actions also when no other node is healthy */
+	/* A failed stop that keeps the group from another node ends in a watchdog reset (E13). */
+	bool reset_if_blocking;
 	uint8_t n_deps;
 	uint16_t deps[DEPS_MAX]; /* resources of the same group, with lower indexes */
 	uint64_t start_timeout_us;

@@ -131,6 +131,7 @@ static void code_resource(struct codec *c, struct core_resource_config *r, bool 
 	codec_u8(c, &r->start_final);
 	codec_u8(c, &r->stop_final);
 	codec_bool(c, &r->final_alone);
+	codec_bool(c, &r->reset_if_blocking);
 	code_list(c, r->deps, &r->n_deps, DEPS_MAX);
 	codec_u64(c, &r->start_timeout_us);
 	codec_u64(c, &r->stop_timeout_us);

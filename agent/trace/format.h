@@ -8,7 +8,7 @@
 #include "agent/trace/trace.h"
 #include "util/codec.h"
 
-#define TRACE_MAGIC	 "HFtraceK"
+#define TRACE_MAGIC	 "HFtraceL"
 #define TRACE_HEAD_BYTES 5	      /* kind, length of the body */
 #define TRACE_ENTRY_MAX	 (160 * 1024) /* the largest configuration needs 110 KiB */
 

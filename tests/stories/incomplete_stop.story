@@ -41,3 +41,32 @@ story a failure is not blamed on the command that moved the group earlier
 	a disk and its service; n1 orders GROUP_MOVE of g0 to n1 -> ACCEPTED; within 1s g0 on n1
 	wait 1s; for time in first second: wait 50ms; r1 ends on n1
 	stop_cause() = CAUSE_FAILURE
+
+story a handover is not blamed on a monitor
+	a disk and its service; wait 1s
+	n0 gets STORAGE group=g0 access=STORAGE_LOST silent_us=0; within 12s g0 on n1
+	stop_cause() = CAUSE_LINK
+
+# ---- E13: the watchdog resets a node whose failed stop blocks a takeover ----
+
+define a reserved disk that will not stop
+	two plain groups; give r0 reset_if_blocking=yes; start all; wait 1s; set stuck[n0]={r0}
+
+story the node is reset when the stop fails again after 30 s
+	a reserved disk that will not stop; n1 orders GROUP_MOVE of g0 to n1
+	wait 29s; power[n0] = FINAL_NONE; wait 2s; power[n0] = FINAL_WATCHDOG_RESET
+	wait 61s; event FINAL_ACTION once; n1.r0 = RESOURCE_OFFLINE
+
+story an obstacle that passes costs no reset
+	a reserved disk that will not stop; n1 orders GROUP_MOVE of g0 to n1
+	wait 20s; set stuck[n0]={}; within 11s g0 on n1; power[n0] = FINAL_NONE
+
+story a group that is to stay stopped costs no reset
+	a reserved disk that will not stop; n1 orders GROUP_STOP of g0
+	wait 61s; n0.r0 = RESOURCE_STOP_FAILED; power[n0] = FINAL_NONE
+
+story the reset waits until another node could take the group
+	a reserved disk that will not stop; n1 orders GROUP_MOVE of g0 to n1; wait 1s
+	for n in n1 n2: $n gets OBSTACLE group=g0 obstacle=OBSTACLE_MISSING text="no path"
+	wait 61s; power[n0] = FINAL_NONE
+	n1 gets OBSTACLE group=g0 obstacle=OBSTACLE_NONE; wait 31s; power[n0] = FINAL_WATCHDOG_RESET

@@ -61,6 +61,7 @@ static void make_objects(struct core_config *c)
 							.start_final = FINAL_CONTINUE,
 							.stop_final = FINAL_REBOOT,
 							.final_alone = true,
+							.reset_if_blocking = true,
 							.start_timeout_us = 5,
 							.stop_timeout_us = 6};
 	c->resources[1] = (struct core_resource_config){.name = "exec",
