@@ -265,8 +265,11 @@ class Workload:
               f'pvmove -q -i 1 /dev/mapper/lun{old}; vgreduce -q san /dev/mapper/lun{old}')
         return old
 
-    @staticmethod
-    def retire(lun):
+    def retire(self, lun):
+        """The owner keeps the map open until it has released the LUN (docs/san.md)."""
+        # If there are keys, it prints "N registered reservation keys follow".
+        keys = f'mpathpersist --in -k /dev/mapper/lun{lun}'
+        wait(f'lun{lun} to be released', lambda: 'follow' not in guest(self.owner('xfs'), keys))
         each(lambda i: guest(i, f'san-node remove {lun}'))
         guest(san.TARGET, f'san-target remove {lun}')
 
