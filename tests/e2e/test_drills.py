@@ -14,8 +14,22 @@ pytestmark = pytest.mark.netns
 
 
 def begin(c, at, way):
-    return subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(at), 'drill', 'app', '--by', way, '--yes'],
-                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    """Starts a drill. A node that has just joined is "Online" before it has a lease or accepts
+    commands, and a drill refuses to begin then. --force excuses a late heartbeat after that."""
+    c.wait('all nodes to be healthy',
+           lambda: all(c.status(n)['verdict']['level'] == 'healthy' for n in c.names))
+    c.wait_channels()
+    with open(f'{c.dir}/drill.log', 'w', encoding='utf-8') as log:
+        return subprocess.Popen([os.path.join(BIN, 'holdfast'), '--socket', c.socket(at), 'drill',
+                                 'app', '--by', way, '--yes', '--force'], stdout=log, stderr=log)
+
+
+def goes_on(c, drill):
+    """Fails with the output of a drill that has given up."""
+    if drill.poll():
+        with open(f'{c.dir}/drill.log', encoding='utf-8') as log:
+            check(False, f'the drill has failed: {log.read()}')
+    return True
 
 
 def all_well(c, names):
@@ -47,7 +61,7 @@ def test_drill_killed(use_cluster):
             before()
         c.order('sapp', 'slow-start')  # until then the drill has not ended
         p = begin(c, at, way)
-        c.wait(what, lambda: point(owner))
+        c.wait(what, lambda: point(owner) or not goes_on(c, p))
         if left:
             left(at, owner)
         p.kill()
@@ -78,7 +92,7 @@ def test_drill_killed(use_cluster):
     at = next(n for n in c.names if n != owner)
     c.order('sapp', 'slow-start')
     p = begin(c, at, 'server')
-    c.wait('it to have stopped', lambda: stopped(owner))
+    c.wait('it to have stopped', lambda: stopped(owner) or not goes_on(c, p))
     p.send_signal(signal.SIGSTOP)  # it orders no more
     c.repair('sapp', 'slow-start')
     c.cli(at, 'server', 'start', owner, '--wait')
