@@ -176,9 +176,10 @@ MUTANTS = {
 }
 
 # What `make check` runs: the small configurations, and a mutant of every model.
-QUICK_CONFIGURATIONS = ('pair', 'k_dark_cold', 'f_lives', 't_two', 'q_hold', 'v_copies')
+QUICK_CONFIGURATIONS = ('pair', 'k_dark_cold', 'f_lives', 't_two', 'q_hold', 'v_copies',
+                        'w_watchdog')
 QUICK_MUTANTS = ('no_wait', 'k_k6_old', 'f_takeover', 't_a3', 'q_start', 'v_freeze', 'r_forgot',
-                 's_free')
+                 's_free', 'w_counts')
 
 # Only these searches run long enough to repay an optimized build and a large hash table. The size
 # of the table affects only the speed, because colliding states are chained.
