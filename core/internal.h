@@ -125,7 +125,7 @@ struct resource {
 	bool astray;	      /* what was found is being stopped, and has not yet (rule G22) */
 	uint8_t failures;
 	uint8_t losses;		    /* after which it was started again here (rule G18) */
-	uint8_t stop_tries;	    /* at once, of the present stop (rule G15); then one more (E13) */
+	uint8_t stop_tries;	    /* at once, of the present stop (rules G15, E13) */
 	uint8_t start_final;	    /* enum final_progress */
 	uint8_t stop_final_attempt; /* in which the final action of a failed stop was taken */
 	bool killed, standby;
