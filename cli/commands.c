@@ -120,6 +120,7 @@ static const struct cli_option may_options[] = {
 
 static const struct cli_option check_options[] = {
 	{"print", 0, NULL, "print all settings instead, also those that the file does not set"},
+	{"allow-missing-disks", 0, NULL, "only warn of a shared disk that does not exist now"},
 	{0},
 };
 

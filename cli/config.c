@@ -111,9 +111,9 @@ static int open_present(const struct cli *cli)
 enum cli_exit cli_config_check(struct cli *cli, const struct cli_args *args)
 {
 	const char *how = cli->json ? "--json" : cli_has(args, "print") ? "--print" : NULL;
-	char *argv[] = {
-		(char *)TOOL, (char *)"check", tool_file(cli, args->arg[0]), (char *)how, NULL,
-		NULL};
+	const char *verb = cli_has(args, "allow-missing-disks") ? "check-without-disks" : "check";
+	char *argv[] = {(char *)TOOL, (char *)verb, tool_file(cli, args->arg[0]),
+			(char *)how,  NULL,	    NULL};
 	int fd = open_present(cli);
 	char present[32];
 

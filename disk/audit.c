@@ -169,7 +169,7 @@ static void check_lun(const struct audit *a, const struct stack_lun *lun)
 
 static void add_device(const struct audit *a, struct stack *stack)
 {
-	int r = stack_add(stack, a->root, a->device);
+	int r = stack_add(stack, a->device);
 
 	if (r == -ENOENT)
 		report(a, DISK_FINDING_MISSING,
@@ -405,7 +405,7 @@ static void add_volume_group(const struct audit *a, struct stack *stack)
 		return;
 	rest = devices;
 	for (const char *device; (device = strsep(&rest, " \n"));)
-		if (*device && stack_add(stack, a->root, device) < 0)
+		if (*device && stack_add(stack, device) < 0)
 			report(a, DISK_FINDING_NOT_READY,
 			       "a physical volume of volume group %s is missing. Connect its LUN "
 			       "to this node; to see which one it is: pvs",
@@ -418,7 +418,7 @@ unsigned int audit_run(const struct audit *a)
 	struct stack stack = {0};
 	const char *first_map = NULL;
 	/* multipathd and LVM refuse other users, which says nothing about the node. */
-	bool may_query = geteuid() == 0 || *a->root;
+	bool may_query = geteuid() == 0 || *sysfs_root;
 
 	if (!a->lvm)
 		add_device(a, &stack);

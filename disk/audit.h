@@ -14,7 +14,6 @@
 #include <stdint.h>
 
 struct audit {
-	const char *root;   /* see disk/stack.h */
 	const char *device; /* a path below /dev */
 	bool lvm, reservation;
 	bool quorum; /* the device is the quorum disk */

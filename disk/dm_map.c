@@ -2,20 +2,17 @@
 /* The device mapper, for a stop that must not wait for a disk (docs/disk-stop.md). */
 #include "disk/below.h"
 #include "disk/queueing.h"
+#include "disk/sysfs.h"
 
 #include "include/proc.h"
-#include "util/file.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/dm-ioctl.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
-#include <sys/sysmacros.h>
 
-#define CLASS	   "/sys/class/block/"
 #define REPLY_SIZE 16384
 #define DEPTH_MAX  8 /* of internal logical volumes */
 
@@ -84,46 +81,26 @@ int dm_map_read(const char *name, struct dm_map *ret)
 
 int dm_map_for_each(int (*each)(const char *name))
 {
-	DIR *all = opendir(CLASS);
-	const struct dirent *entry;
+	_cleanup_list_ struct sysfs_list all = sysfs_list("", "");
 	int r = 0;
 
-	while (all && r == 0 && (entry = readdir(all)))
-		if (strncmp(entry->d_name, "dm-", 3) == 0 && disk_is_multipath(entry->d_name))
-			r = each(entry->d_name);
-	if (all)
-		(void)closedir(all);
+	for (int i = 0; r == 0 && i < all.n; i++)
+		if (disk_is_multipath(all.entry[i]->d_name))
+			r = each(all.entry[i]->d_name);
 	return r;
 }
 
 /* ---- logical volumes ---- */
 
-/* Adds the entries of the directory `path`. */
-static void list(const char *path, struct reserve_disks *ret)
-{
-	DIR *dir = opendir(path);
-	const struct dirent *entry;
-
-	while (dir && ret->n < RESERVE_DISKS_MAX && (entry = readdir(dir)))
-		if (entry->d_name[0] != '.')
-			(void)snprintf(ret->name[ret->n++], RESERVE_NAME_SIZE, "%.31s",
-				       entry->d_name);
-	if (dir)
-		(void)closedir(dir);
-}
-
 /* Whether `name` is an unused device of the volume group that `uuid` belongs to. */
 static bool is_unused_part(const char *name, const char *uuid)
 {
 	const size_t group = strlen("LVM-") + 32;
-	struct reserve_disks holders = {0};
-	char path[PATH_MAX], own[DM_UUID_LEN] = "";
+	_cleanup_list_ struct sysfs_list holders = sysfs_list(name, "holders");
+	char own[SYSFS_TEXT_SIZE];
 
-	(void)snprintf(path, sizeof path, CLASS "%s/holders", name);
-	list(path, &holders);
-	(void)snprintf(path, sizeof path, CLASS "%s/dm/uuid", name);
-	return holders.n == 0 && file_line(path, own, sizeof own) && strncmp(own, "LVM-", 4) == 0 &&
-	       strncmp(own, uuid, group) == 0;
+	return holders.n == 0 && sysfs_uuid_begins(name, "LVM-") &&
+	       strncmp(sysfs_text(name, "dm/uuid", own), uuid, group) == 0;
 }
 
 /* The mirror of a pvmove and the legs of a RAID volume write on their own, so they go as well. */
@@ -131,25 +108,22 @@ static int remove_tree(const char *device, unsigned int depth)
 {
 	/* udev workers may be waiting for a map without paths */
 	const char *argv[] = {"dmsetup", "remove", "--retry", "--noudevsync", device, NULL};
-	char path[PATH_MAX], uuid[DM_UUID_LEN] = "";
-	struct reserve_disks below = {0};
-	struct stat st;
+	char path[PATH_MAX], name[RESERVE_NAME_SIZE], uuid[SYSFS_TEXT_SIZE] = "";
+	_cleanup_list_ struct sysfs_list below = {0};
 
-	if (stat(device, &st) < 0)
+	if (access(device, F_OK) < 0)
 		return errno == ENOENT ? 0 : -errno;
-	(void)snprintf(path, sizeof path, "/sys/dev/block/%u:%u/dm/uuid", major(st.st_rdev),
-		       minor(st.st_rdev));
-	(void)file_line(path, uuid, sizeof uuid);
-	(void)snprintf(path, sizeof path, "/sys/dev/block/%u:%u/slaves", major(st.st_rdev),
-		       minor(st.st_rdev));
-	list(path, &below);
+	if (sysfs_name_of(device, name)) {
+		(void)sysfs_text(name, "dm/uuid", uuid);
+		below = sysfs_list(name, "slaves");
+	}
 	if (proc_run(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv}, NULL) != 0)
 		return -EBUSY;
-	for (size_t i = 0; depth < DEPTH_MAX && i < below.n; i++) {
+	for (int i = 0; depth < DEPTH_MAX && i < below.n; i++) {
 		int r;
 
-		(void)snprintf(path, sizeof path, "/dev/%s", below.name[i]);
-		r = is_unused_part(below.name[i], uuid) ? remove_tree(path, depth + 1) : 0;
+		(void)snprintf(path, sizeof path, "/dev/%s", below.entry[i]->d_name);
+		r = is_unused_part(below.entry[i]->d_name, uuid) ? remove_tree(path, depth + 1) : 0;
 		if (r < 0)
 			return r;
 	}

@@ -221,7 +221,7 @@ static void print_finding(enum disk_finding kind, const char *text, void *)
 
 static int work_on_audit(char **given)
 {
-	struct audit a = {.root = "", .tool_limit_us = AUDIT_TOOL_US, .report = print_finding};
+	struct audit a = {.tool_limit_us = AUDIT_TOOL_US, .report = print_finding};
 	const char *timeout = "0";
 	const struct argument all[] = {
 		{"device=", &a.device, NULL}, {"timeout_us=", &timeout, NULL},
@@ -244,8 +244,7 @@ static void collect_finding(enum disk_finding, const char *text, void *warnings)
 /* Adds the timeout that covers the failure of one path, and the findings, to an answer. */
 static json_t *add_quorum_advice(json_t *result, const char *device)
 {
-	const struct audit a = {.root = "",
-				.device = device,
+	const struct audit a = {.device = device,
 				.quorum = true,
 				.tool_limit_us = AUDIT_TOOL_US,
 				.report = collect_finding,

@@ -59,7 +59,7 @@ static int say_who(struct medium *m, dev_t device)
 
 	if (fs)
 		(void)medium_fail(m, 0, "%s is mounted on %s", m->device, mnt_fs_get_target(fs));
-	else if (stack_add(&stack, "", m->device) >= 0 && *stack.lun[0].claimed_by)
+	else if (stack_add(&stack, m->device) >= 0 && *stack.lun[0].claimed_by)
 		(void)medium_fail(m, 0,
 				  "%s is only one path of a multipath map. Use /dev/mapper/%s",
 				  m->device, stack.lun[0].claimed_by);

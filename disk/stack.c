@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "disk/stack.h"
 
-#include "util/file.h"
 #include "util/parse.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -16,74 +14,19 @@
 #define SECONDS_MAX 86400 /* longer timeouts, such as multipath's "infinity", count as none */
 #define MAP_PREFIX  "mpath-"
 
-/* ---- sysfs ---- */
-
-static void class_path(char ret[static PATH_MAX], const char *root, const char *class,
-		       const char *name, const char *file)
-{
-	(void)snprintf(ret, PATH_MAX, "%.2000s/sys/class/%.32s/%.255s/%.255s", root, class, name,
-		       file);
-}
-
-/* `ret` is "" if the attribute does not exist. */
-static bool read_text(const char *root, const char *class, const char *name, const char *file,
-		      char ret[static STACK_TEXT_SIZE])
-{
-	char path[PATH_MAX];
-
-	class_path(path, root, class, name, file);
-	ret[0] = '\0';
-	return file_line(path, ret, STACK_TEXT_SIZE);
-}
+/* ---- timeouts of one path ---- */
 
 /* Returns 0 if the attribute does not exist, and STACK_FOREVER for "off" and "-1". */
-static unsigned int read_seconds(const char *root, const char *class, const char *name,
-				 const char *file)
+static unsigned int read_seconds(const char *class, const char *name, const char *file)
 {
-	char text[STACK_TEXT_SIZE];
+	char text[SYSFS_TEXT_SIZE];
 	uint64_t seconds;
 
-	if (!read_text(root, class, name, file, text))
+	if (!*sysfs_class_text(class, name, file, text))
 		return 0;
 	return parse_u64(text, 0, SECONDS_MAX, &seconds) < 0 ? STACK_FOREVER
 							     : (unsigned int)seconds;
 }
-
-static DIR *open_list(const char *root, const char *name, const char *list)
-{
-	char path[PATH_MAX];
-
-	class_path(path, root, "block", name, list);
-	return opendir(path);
-}
-
-/* Returns the next name, or closes the directory and returns NULL. */
-static const char *next_name(DIR *directory)
-{
-	const struct dirent *entry;
-
-	if (!directory)
-		return NULL;
-	while ((entry = readdir(directory)))
-		if (entry->d_name[0] != '.')
-			return entry->d_name;
-	(void)closedir(directory);
-	return NULL;
-}
-
-static bool read_map(const char *root, const char *name, char ret_map[static STACK_TEXT_SIZE],
-		     char ret_wwid[static STACK_TEXT_SIZE])
-{
-	char uuid[STACK_TEXT_SIZE];
-
-	if (!read_text(root, "block", name, "dm/uuid", uuid) ||
-	    strncmp(uuid, MAP_PREFIX, strlen(MAP_PREFIX)) != 0)
-		return false;
-	(void)snprintf(ret_wwid, STACK_TEXT_SIZE, "%s", uuid + strlen(MAP_PREFIX));
-	return read_text(root, "block", name, "dm/name", ret_map);
-}
-
-/* ---- timeouts of one path ---- */
 
 static unsigned int add_seconds(unsigned int a, unsigned int b)
 {
@@ -102,46 +45,42 @@ static bool find_ancestor(const char *device, const char *prefix, char ret[stati
 
 /* After recv_tmo of silence the initiator sends a NOP-Out, and waits ping_tmo for the answer.
  * Without NOP-Outs only the timeout of a SCSI command reveals the failure. */
-static unsigned int iscsi_detect_s(const char *root, const char *session, unsigned int command_s)
+static unsigned int iscsi_detect_s(const char *session, unsigned int command_s)
 {
 	char connection[STACK_NAME_SIZE + 16];
 	unsigned int idle, ping;
 
 	(void)snprintf(connection, sizeof connection, "connection%s:0",
 		       session + strlen("session"));
-	idle = read_seconds(root, "iscsi_connection", connection, "recv_tmo");
-	ping = read_seconds(root, "iscsi_connection", connection, "ping_tmo");
+	idle = read_seconds("iscsi_connection", connection, "recv_tmo");
+	ping = read_seconds("iscsi_connection", connection, "ping_tmo");
 	if (idle && ping)
 		return add_seconds(idle, ping);
 	/* The error handler then tries an abort and two resets before it drops the session. */
-	command_s =
-		add_seconds(command_s, read_seconds(root, "iscsi_session", session, "abort_tmo"));
-	command_s = add_seconds(command_s,
-				read_seconds(root, "iscsi_session", session, "lu_reset_tmo"));
-	return add_seconds(command_s,
-			   read_seconds(root, "iscsi_session", session, "tgt_reset_tmo"));
+	command_s = add_seconds(command_s, read_seconds("iscsi_session", session, "abort_tmo"));
+	command_s = add_seconds(command_s, read_seconds("iscsi_session", session, "lu_reset_tmo"));
+	return add_seconds(command_s, read_seconds("iscsi_session", session, "tgt_reset_tmo"));
 }
 
-static struct stack_stall read_stall(const char *root, const char *name)
+static struct stack_stall read_stall(const char *name)
 {
-	unsigned int command_s = read_seconds(root, "block", name, "device/timeout");
+	unsigned int command_s = read_seconds("block", name, "device/timeout");
 	struct stack_stall stall = {.seconds = command_s, .detect_s = command_s};
 	char link[PATH_MAX], path[PATH_MAX], ancestor[STACK_NAME_SIZE];
 	const char *device;
 
 	(void)snprintf(stall.path, sizeof stall.path, "%.31s", name);
-	class_path(link, root, "block", name, "device");
+	(void)sysfs_path("block", name, "device", link);
 	device = realpath(link, path) ? strstr(path, "/sys/devices/") : NULL;
 	if (device && find_ancestor(device, "/session", ancestor)) {
 		stall.transport = STACK_ISCSI;
-		stall.detect_s = iscsi_detect_s(root, ancestor, command_s);
-		stall.seconds = add_seconds(stall.detect_s, read_seconds(root, "iscsi_session",
-									 ancestor, "recovery_tmo"));
+		stall.detect_s = iscsi_detect_s(ancestor, command_s);
+		stall.seconds = add_seconds(
+			stall.detect_s, read_seconds("iscsi_session", ancestor, "recovery_tmo"));
 	} else if (device && find_ancestor(device, "/rport-", ancestor)) {
 		/* The fabric reports a lost link at once; the port then blocks I/O. */
-		unsigned int fast =
-			read_seconds(root, "fc_remote_ports", ancestor, "fast_io_fail_tmo");
-		unsigned int loss = read_seconds(root, "fc_remote_ports", ancestor, "dev_loss_tmo");
+		unsigned int fast = read_seconds("fc_remote_ports", ancestor, "fast_io_fail_tmo");
+		unsigned int loss = read_seconds("fc_remote_ports", ancestor, "dev_loss_tmo");
 
 		stall.transport = STACK_FIBRE_CHANNEL;
 		stall.detect_s = 0;
@@ -152,12 +91,17 @@ static struct stack_stall read_stall(const char *root, const char *name)
 
 /* ---- LUNs ---- */
 
-static void read_paths(const char *root, struct stack_lun *lun)
+static void read_map(struct stack_lun *lun)
 {
-	DIR *paths = open_list(root, lun->name, "slaves");
+	_cleanup_list_ struct sysfs_list paths = sysfs_list(lun->name, "slaves");
+	char uuid[SYSFS_TEXT_SIZE];
 
-	for (const char *name; (name = next_name(paths)); lun->n_paths++) {
-		struct stack_stall stall = read_stall(root, name);
+	(void)sysfs_label(lun->name, lun->map);
+	if (*sysfs_text(lun->name, "dm/uuid", uuid))
+		(void)snprintf(lun->wwid, sizeof lun->wwid, "%s", uuid + strlen(MAP_PREFIX));
+	lun->n_paths = (unsigned int)paths.n;
+	for (int i = 0; i < paths.n; i++) {
+		struct stack_stall stall = read_stall(paths.entry[i]->d_name);
 
 		if (stall.seconds >= lun->stall.seconds)
 			lun->stall = stall;
@@ -166,35 +110,32 @@ static void read_paths(const char *root, struct stack_lun *lun)
 
 /* Counts the SAN disks that have the WWID of this one. Local disks are left out, because cheap
  * enclosures and hypervisors give several disks one WWID. */
-static unsigned int count_twins(const char *root, const struct stack_lun *lun)
+static unsigned int count_twins(const struct stack_lun *lun)
 {
-	char wwid[STACK_TEXT_SIZE], other[STACK_TEXT_SIZE];
+	_cleanup_list_ struct sysfs_list all = sysfs_list("", "");
+	char wwid[SYSFS_TEXT_SIZE], other[SYSFS_TEXT_SIZE];
 	unsigned int n = 1;
-	DIR *all;
 
-	if (lun->stall.transport == STACK_OTHER ||
-	    !read_text(root, "block", lun->name, "device/wwid", wwid) || !*wwid)
+	if (lun->stall.transport == STACK_OTHER || !*sysfs_text(lun->name, "device/wwid", wwid))
 		return n;
-	all = open_list(root, "", "");
-	for (const char *name; (name = next_name(all));)
-		n += strcmp(name, lun->name) != 0 &&
-		     read_text(root, "block", name, "device/wwid", other) &&
-		     strcmp(wwid, other) == 0;
+	for (int i = 0; i < all.n; i++)
+		n += strcmp(all.entry[i]->d_name, lun->name) != 0 &&
+		     strcmp(sysfs_text(all.entry[i]->d_name, "device/wwid", other), wwid) == 0;
 	return n;
 }
 
-static void read_plain_disk(const char *root, struct stack_lun *lun)
+static void read_plain_disk(struct stack_lun *lun)
 {
-	DIR *holders = open_list(root, lun->name, "holders");
-	char wwid[STACK_TEXT_SIZE];
+	_cleanup_list_ struct sysfs_list holders = sysfs_list(lun->name, "holders");
 
-	for (const char *name; (name = next_name(holders));)
-		(void)read_map(root, name, lun->claimed_by, wwid);
-	lun->stall = read_stall(root, lun->name);
-	lun->n_paths = count_twins(root, lun);
+	for (int i = 0; i < holders.n; i++)
+		if (sysfs_uuid_begins(holders.entry[i]->d_name, MAP_PREFIX))
+			(void)sysfs_label(holders.entry[i]->d_name, lun->claimed_by);
+	lun->stall = read_stall(lun->name);
+	lun->n_paths = count_twins(lun);
 }
 
-static void add_lun(struct stack *stack, const char *root, const char *name)
+static void add_lun(struct stack *stack, const char *name)
 {
 	struct stack_lun *lun = &stack->lun[stack->n];
 
@@ -205,51 +146,50 @@ static void add_lun(struct stack *stack, const char *root, const char *name)
 		return;
 	stack->n++;
 	(void)snprintf(lun->name, sizeof lun->name, "%.31s", name);
-	if (read_map(root, name, lun->map, lun->wwid))
-		read_paths(root, lun);
+	if (sysfs_uuid_begins(name, MAP_PREFIX))
+		read_map(lun);
 	else
-		read_plain_disk(root, lun);
+		read_plain_disk(lun);
 }
 
-static void descend(struct stack *stack, const char *root, const char *name, unsigned int depth)
+static void descend(struct stack *stack, const char *name, unsigned int depth)
 {
-	char text[STACK_TEXT_SIZE], link[PATH_MAX], path[PATH_MAX];
-	bool has_parts = false;
-	DIR *parts = NULL;
+	_cleanup_list_ struct sysfs_list parts = sysfs_list(name, "slaves");
+	char link[PATH_MAX], path[PATH_MAX];
 
 	if (depth > DEPTH_MAX)
 		return;
-	class_path(link, root, "block", name, "..");
-	if (read_text(root, "block", name, "partition", text) && realpath(link, path)) {
-		descend(stack, root, strrchr(path, '/') + 1, depth + 1);
+	if (sysfs_number(name, "partition") &&
+	    realpath(sysfs_path("block", name, "..", link), path)) {
+		descend(stack, strrchr(path, '/') + 1, depth + 1);
 		return;
 	}
-	(void)read_text(root, "block", name, "dm/uuid", text);
-	stack->has_logical_volume |= strncmp(text, "LVM-", 4) == 0;
-	if (strncmp(text, MAP_PREFIX, strlen(MAP_PREFIX)) != 0)
-		parts = open_list(root, name, "slaves");
-	for (const char *part; (part = next_name(parts)); has_parts = true)
-		descend(stack, root, part, depth + 1);
-	if (!has_parts)
-		add_lun(stack, root, name);
+	stack->has_logical_volume |= sysfs_uuid_begins(name, "LVM-");
+	if (parts.n == 0 || sysfs_uuid_begins(name, MAP_PREFIX)) {
+		add_lun(stack, name);
+		return;
+	}
+	for (int i = 0; i < parts.n; i++)
+		descend(stack, parts.entry[i]->d_name, depth + 1);
 }
 
-int stack_add(struct stack *stack, const char *root, const char *device)
+int stack_add(struct stack *stack, const char *device)
 {
 	char link[PATH_MAX], path[PATH_MAX];
 	struct stat st;
 
-	if (snprintf(link, sizeof link, "%s%s", root, device) >= PATH_MAX)
+	if (snprintf(link, sizeof link, "%s%s", sysfs_root, device) >= PATH_MAX)
 		return -ENAMETOOLONG;
 	if (stat(link, &st) < 0)
 		return -errno;
 	if (S_ISBLK(st.st_mode))
 		(void)snprintf(link, sizeof link, "/sys/dev/block/%u:%u", major(st.st_rdev),
 			       minor(st.st_rdev));
-	else if (!*root || !S_ISREG(st.st_mode)) /* a test tree has files with the kernel's names */
+	else if (!*sysfs_root ||
+		 !S_ISREG(st.st_mode)) /* a test tree has files with the kernel's names */
 		return -ENOTBLK;
 	if (realpath(link, path)) /* a container may hide sysfs */
-		descend(stack, root, strrchr(path, '/') + 1, 0);
+		descend(stack, strrchr(path, '/') + 1, 0);
 	return 0;
 }
 

@@ -4,17 +4,17 @@
 
 /*
  * The storage stack below a block device, as sysfs describes it. Nothing here opens a device, so
- * nothing waits for a dead path. `root` is prefixed to /sys and /dev: "" except in tests. Devices
- * are identified by their kernel names, such as "sdb" and "dm-3".
+ * nothing waits for a dead path. Devices are identified by their kernel names, such as "sdb" and
+ * "dm-3".
  */
 
+#include "disk/sysfs.h"
 #include "util/cleanup.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #define STACK_NAME_SIZE 32
-#define STACK_TEXT_SIZE 136 /* a name or UUID of the device mapper */
 #define STACK_LUNS_MAX	64
 #define STACK_FOREVER	0xffffffffU /* as a number of seconds */
 
@@ -31,10 +31,10 @@ struct stack_stall {
 /* A multipath map, or a disk that is used without one. */
 struct stack_lun {
 	char name[STACK_NAME_SIZE];
-	char map[STACK_TEXT_SIZE];  /* its name in /dev/mapper; "": it is no map */
-	char wwid[STACK_TEXT_SIZE]; /* of a map */
+	char map[SYSFS_TEXT_SIZE];  /* its name in /dev/mapper; "": it is no map */
+	char wwid[SYSFS_TEXT_SIZE]; /* of a map */
 	/* Without a map: the name of the map that has claimed this disk as a path, or "". */
-	char claimed_by[STACK_TEXT_SIZE];
+	char claimed_by[SYSFS_TEXT_SIZE];
 	/* Paths of the map, working or not. Without a map: disks with the same WWID, at least 1. */
 	unsigned int n_paths;
 	struct stack_stall stall; /* of the slowest path */
@@ -48,7 +48,7 @@ struct stack {
 
 /* Adds the LUNs below the path `device` to `stack`, which starts zeroed. Returns -ENOTBLK, or the
  * -errno of stat(2). */
-_must_check_ int stack_add(struct stack *stack, const char *root, const char *device);
+_must_check_ int stack_add(struct stack *stack, const char *device);
 
 /* The longest stall that the failure of one path causes on any map of the stack, in seconds.
  * 0: there is no map, or its timeouts are unknown. */

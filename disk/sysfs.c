@@ -11,18 +11,33 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-const char *sysfs_text(const char *name, const char *attribute, char buf[static SYSFS_TEXT_SIZE])
+const char *sysfs_root = "";
+
+const char *sysfs_path(const char *class, const char *name, const char *file,
+		       char buf[static PATH_MAX])
+{
+	(void)snprintf(buf, PATH_MAX, "%.2000s/sys/class/%.32s/%.255s/%.255s", sysfs_root, class,
+		       name, file);
+	return buf;
+}
+
+const char *sysfs_class_text(const char *class, const char *name, const char *attribute,
+			     char buf[static SYSFS_TEXT_SIZE])
 {
 	_cleanup_close_ int fd = -1;
 	char path[PATH_MAX];
 	ssize_t n;
 
-	(void)snprintf(path, sizeof path, SYSFS_BLOCK "%s/%s", name, attribute);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
+	fd = open(sysfs_path(class, name, attribute, path), O_RDONLY | O_CLOEXEC);
 	n = fd < 0 ? 0 : read(fd, buf, SYSFS_TEXT_SIZE - 1);
 	buf[n > 0 ? n : 0] = '\0';
 	buf[strcspn(buf, "\n")] = '\0';
 	return buf;
+}
+
+const char *sysfs_text(const char *name, const char *attribute, char buf[static SYSFS_TEXT_SIZE])
+{
+	return sysfs_class_text("block", name, attribute, buf);
 }
 
 uint64_t sysfs_number(const char *name, const char *attribute)
@@ -77,8 +92,8 @@ struct sysfs_list sysfs_list(const char *name, const char *directory)
 	struct sysfs_list list = {0};
 	char path[PATH_MAX];
 
-	(void)snprintf(path, sizeof path, SYSFS_BLOCK "%s/%s", name, directory);
-	list.n = scandir(path, &list.entry, is_visible, alphasort);
+	list.n = scandir(sysfs_path("block", name, directory, path), &list.entry, is_visible,
+			 alphasort);
 	if (list.n < 0)
 		list = (struct sysfs_list){0};
 	return list;

@@ -7,11 +7,21 @@
 #include "include/reserve.h"
 
 #include <dirent.h>
+#include <limits.h>
 #include <stdint.h>
 
 #define SYSFS_BLOCK	"/sys/class/block/"
 #define SYSFS_TEXT_SIZE 272 /* enough for the name or UUID of a mapping, and for a WWID */
 
+/* A prefix for the paths that these functions read: "" unless a test has built a fake tree. */
+extern const char *sysfs_root;
+
+/* Returns `buf` with the path of a file or directory of a device of any class, such as "block". */
+const char *sysfs_path(const char *class, const char *name, const char *file,
+		       char buf[static PATH_MAX]);
+/* As sysfs_text(), for a device of another class, such as "iscsi_session". */
+const char *sysfs_class_text(const char *class, const char *name, const char *attribute,
+			     char buf[static SYSFS_TEXT_SIZE]);
 /* Returns `buf` with the first line of an attribute such as "dm/uuid"; "" if it cannot be read. */
 const char *sysfs_text(const char *name, const char *attribute, char buf[static SYSFS_TEXT_SIZE]);
 /* A decimal attribute; 0 if it cannot be read. Sizes and offsets are in units of 512 bytes. */

@@ -7,8 +7,9 @@
 #include "include/config.h"
 
 /* For `config check`: audits the quorum disk, and each shared disk that this node may mount. On a
- * machine that is no node, all findings are warnings. Waits for about 70 s at most. */
-void disk_audit_all(const struct config *config, struct config_report *report);
+ * machine that is no node, all findings are warnings. Without `needs_disks`, so is a disk that does
+ * not exist. Waits for about 70 s at most. */
+void disk_audit_all(const struct config *config, bool needs_disks, struct config_report *report);
 
 #define DISK_AUDIT_LIST_SIZE (RESOURCES_MAX * 6 + 3)
 

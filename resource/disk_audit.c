@@ -28,7 +28,8 @@
 enum occasion {
 	CHECK_ELSEWHERE, /* on a machine that is no node, where device names mean something else */
 	CHECK_ON_NODE,
-	APPLY, /* the disk is new or changed, and groups will be stopped for it */
+	CHECK_WITHOUT_DISKS, /* on a node whose storage may be disconnected */
+	APPLY,		     /* the disk is new or changed, and groups will be stopped for it */
 };
 
 struct job {
@@ -100,6 +101,8 @@ static bool is_error(const struct config *config, const struct resource_config *
 		return false;
 	if (kind == DISK_FINDING_UNUSABLE)
 		return true;
+	if (occasion == CHECK_WITHOUT_DISKS)
+		return false;
 	return r && !may_appear && (kind == DISK_FINDING_MISSING || occasion == APPLY);
 }
 
@@ -215,8 +218,8 @@ static void audit_quorum_disk(const struct config *config, enum occasion occasio
 
 /* ---- config check ---- */
 
-/* Returns the index of this machine among the nodes, or a negative number. The daemon goes by the host name
- * unless it is started with another name; then the addresses of the links tell. */
+/* Returns the index of this machine among the nodes, or a negative number. The daemon goes by the
+ * host name unless it is started with another name; then the addresses of the links tell. */
 static int find_own_node(const struct config *config)
 {
 	char host[HOST_NAME_MAX + 1] = "";
@@ -235,10 +238,12 @@ static int find_own_node(const struct config *config)
 	return found;
 }
 
-void disk_audit_all(const struct config *config, struct config_report *report)
+void disk_audit_all(const struct config *config, bool needs_disks, struct config_report *report)
 {
 	int node = find_own_node(config);
-	enum occasion occasion = node >= 0 ? CHECK_ON_NODE : CHECK_ELSEWHERE;
+	enum occasion occasion = node < 0      ? CHECK_ELSEWHERE
+				 : needs_disks ? CHECK_ON_NODE
+					       : CHECK_WITHOUT_DISKS;
 	bool selected[RESOURCES_MAX] = {false};
 
 	for (uint16_t i = 0; i < config->n_resources; i++)

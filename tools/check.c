@@ -93,11 +93,12 @@ static int print_text(const struct config *config, bool print)
 }
 
 /* What fence agents and resource agents of this machine say of their parameters; runs them. */
-static void check_agents(const struct config *config, struct config_report *report)
+static void check_agents(const struct config *config, bool needs_disks,
+			 struct config_report *report)
 {
 	fence_inspect(config, report);
 	resource_check_quorum_disk(config, false, report);
-	disk_audit_all(config, report);
+	disk_audit_all(config, needs_disks, report);
 	resource_inspect(config, report);
 	config_report_sort(report);
 }
@@ -146,7 +147,7 @@ int check_main(int argc, char **argv)
 		config_check_quorum_device(config, &report);
 		if (argc > 3)
 			compare(argv[3], config, &report);
-		check_agents(config, &report);
+		check_agents(config, strcmp(argv[0], "check-without-disks") != 0, &report);
 	}
 	if (config && report.errors > 0) {
 		config = config_free(config);

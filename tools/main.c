@@ -12,9 +12,10 @@ static const struct {
 	const char *word;
 	int (*run)(int argc, char **argv);
 } tools[] = {
-	{"check", check_main},	     {"diff", diff_main},     {"install", install_main},
-	{"simulate", simulate_main}, {"remove", remove_main}, {"storage", storage_main},
-	{"group", group_main},
+	{"check", check_main},	     {"check-without-disks", check_main},
+	{"diff", diff_main},	     {"install", install_main},
+	{"simulate", simulate_main}, {"remove", remove_main},
+	{"storage", storage_main},   {"group", group_main},
 };
 
 int main(int argc, char **argv)

@@ -21,7 +21,8 @@ static inline void *need(void *memory)
  * check FILE [--print|--json|--file|"" [PRESENT]]: every problem on standard error as "file:line:
  * error: text", the time budget on standard output; with --print the resolved configuration
  * instead, with --json one object with all of it, with --file the same without asking this machine.
- * PRESENT: a file with what holdfastd here runs with.
+ * PRESENT: a file with what holdfastd here runs with. Called as "check-without-disks", it only
+ * warns of a shared disk that does not exist.
  */
 #define CHECK_EXIT_ERRORS 2
 int check_main(int argc, char **argv);

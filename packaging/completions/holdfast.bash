@@ -79,7 +79,7 @@ _holdfast() {
 	"script run") options="--timeout --log" ;;
 	"drill "*) options="--by --monitor --back --force --yes --timeout" ;;
 	"may reboot") options="--take --release --wait --timeout" ;;
-	"config check") options="--print" ;;
+	"config check") options="--print --allow-missing-disks" ;;
 	"config apply") options="--yes -y --stop-groups --leave-running --dry-run --offline --config" ;;
 	"config export") options="--yes -y" ;;
 	"disk init") options="--name --cluster --force" ;;

@@ -157,6 +157,7 @@ complete -c holdfast -n '__holdfast_in fence confirm' -l i-checked-that-it-is-of
 complete -c holdfast -n '__holdfast_at config' -a 'check apply export diff show'
 complete -c holdfast -n '__holdfast_at config check' -F
 complete -c holdfast -n '__holdfast_in config check' -l print -d 'print all settings instead'
+complete -c holdfast -n '__holdfast_in config check' -l allow-missing-disks -d 'only warn of a missing shared disk'
 complete -c holdfast -n '__holdfast_at config apply' -F
 complete -c holdfast -n '__holdfast_at config export' -F
 complete -c holdfast -n '__holdfast_in config apply' -s y -l yes -d 'do not ask'

@@ -36,14 +36,18 @@ def test_missing_device_is_refused(use_cluster):
     check(not c.events(owner, 'resource-offline'), 'a resource was stopped')
 
     # The first node has the address of this machine's loopback interface, or none has.
-    def check_file(first_address):
+    def check_file(first_address, *options):
         addresses = iter([first_address, '203.0.113.2', '203.0.113.3'])
         new = re.sub(r'links = \[.*?\]', lambda _: f'links = [ "{next(addresses)}" ]', missing)
-        return sh(os.path.join(BIN, 'holdfast'), 'config', 'check', write(new), check=False)
+        return sh(os.path.join(BIN, 'holdfast'), 'config', 'check', *options, write(new),
+                  check=False)
 
     r = check_file('127.0.0.1')
     check(r.returncode == 2 and 'error: resource "data": /dev/hf-missing' in r.stderr,
           f'on a node: {r}')
+    r = check_file('127.0.0.1', '--allow-missing-disks')  # as the Ansible role does
+    check(r.returncode == 0 and 'warning: resource "data": /dev/hf-missing' in r.stderr,
+          f'with --allow-missing-disks: {r}')
     r = check_file('203.0.113.1')
     check(r.returncode == 0 and 'if this machine is a node: /dev/hf-missing' in r.stderr,
           f'on another machine: {r}')

@@ -2,6 +2,7 @@
 /* Audits of the storage stack, against a fake sysfs tree and fake tools. The output of the tools is
  * that of multipath-tools 0.9.4 and LVM 2.03.16. */
 #include "disk/audit.h"
+#include "disk/sysfs.h"
 #include "include/disk_audit.h"
 #include "tests/unit/test.h"
 #include "util/address.h"
@@ -83,7 +84,7 @@ static void collect(enum disk_finding kind, const char *text, void *)
 
 static void run(struct audit a)
 {
-	a.root = root;
+	sysfs_root = root;
 	a.report = collect;
 	a.tool_limit_us = a.tool_limit_us ?: 120 * SECOND;
 	found[0] = '\0';
@@ -312,14 +313,18 @@ TEST(severities, set_up, tear_down)
 	assert_true(report.problem[0].warning);
 
 	report = (struct config_report){0};
-	disk_audit_all(config, &report); /* this machine is no node */
+	disk_audit_all(config, true, &report); /* this machine is no node */
 	assert_int_equal(report.n, 5);
 	assert_int_equal(report.errors, 0);
 
 	report = (struct config_report){0};
 	assert_true(address_parse("127.0.0.1", &config->nodes[1].link[0]) >= 0);
-	disk_audit_all(config, &report);
+	disk_audit_all(config, true, &report);
 	assert_int_equal(report.errors, 2);
 	assert_false(report.problem[3].warning || report.problem[4].warning);
+
+	report = (struct config_report){0};
+	disk_audit_all(config, false, &report); /* an unusable device is still an error */
+	assert_int_equal(report.errors, 1);
 	(void)config_free(config);
 }

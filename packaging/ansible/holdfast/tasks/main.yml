@@ -62,12 +62,13 @@
   when: inventory_hostname == holdfast_running | first | default('')
 
 # It is tried on a copy first: what Holdfast itself has written into the file, such as volumes, stays there.
+# A node must get its configuration while its storage is disconnected, too.
 - name: Write the configuration of a cluster that does not run
   ansible.builtin.shell:
     cmd: |
       umask 077
       file=/etc/holdfast/holdfast.conf
-      tmp=$(mktemp -d) && trap 'rm -r "$tmp"' EXIT && cd "$tmp" && cat >new && holdfast config check new >&2 || exit
+      tmp=$(mktemp -d) && trap 'rm -r "$tmp"' EXIT && cd "$tmp" && cat >new && holdfast config check --allow-missing-disks new >&2 || exit
       [ ! -e $file ] || cp $file copy
       holdfast config apply --offline --config "$tmp/copy" new && ! cmp -s copy $file || exit 0
       echo changed
