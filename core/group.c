@@ -851,7 +851,7 @@ static void drive_up(struct core *c, uint16_t group)
 
 		if (r->stop)
 			continue;
-		/* Rule G15: what it depends on may be unable to restart until this stop succeeds. */
+		/* Rule G15: a dependency may be unable to restart until this stop succeeds. */
 		if (r->state == RESOURCE_STOP_FAILED && (r->restart || !deps_serve(c, i)))
 			drive_down_one(c, g, i);
 		if (r->restart)

@@ -149,8 +149,8 @@ static void check_lun(const struct audit *a, const struct stack_lun *lun)
 	else if (!*lun->map && lun->n_paths > 1)
 		report(a, DISK_FINDING_ADVICE,
 		       "%s uses %s, one of %u paths to a LUN that has no multipath map, so it "
-		       "fails with that path. Start multipathd, run \"multipath -a /dev/%s; multipath\", "
-		       "and use the map",
+		       "fails with that path. Start multipathd, run "
+		       "\"multipath -a /dev/%s; multipath\", and use the map",
 		       a->device, lun->name, lun->n_paths, lun->name);
 	if (!*lun->map)
 		return;
@@ -236,7 +236,8 @@ static void check_queueing(const struct audit *a, const struct stack_lun *lun,
 	else if (must_stop && queue_s > limit_s)
 		report(a, DISK_FINDING_ADVICE,
 		       "map %s queues I/O for %llu s when it has no path, longer than "
-		       "stop_timeout. Set \"no_path_retry %u\" in the section overrides of " RECONFIGURE,
+		       "stop_timeout. Set \"no_path_retry %u\" in the section overrides "
+		       "of " RECONFIGURE,
 		       lun->map, (unsigned long long)queue_s, advised);
 }
 

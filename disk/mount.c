@@ -96,7 +96,7 @@ static bool point_is_hidden(const char *path, int id)
 	return st.stx_mask & STATX_MNT_ID && st.stx_mnt_id != (uint64_t)id;
 }
 
-/* XFS shuts down after a failed log write. Its mount options do not show that, but stat(2) fails. */
+/* XFS shuts down after a failed log write. The mount options stay, but stat(2) fails. */
 static bool point_is_shut_down(const char *path)
 {
 	struct statx st;
@@ -734,7 +734,7 @@ static bool free_device(struct work *w)
 {
 	struct proc_users users = {.urgent = w->urgent, .of = PROC_USERS_OF_MOUNTS};
 	struct proc_users lazy = {.urgent = w->urgent, .of = PROC_USERS_OF_FILES};
-	bool has_mounts = w->noted, has_files = w->noted;
+	bool has_mounts = w->noted, has_files = has_mounts;
 	struct stat st;
 
 	if (!w->device || stat(w->device, &st) < 0)

@@ -229,7 +229,7 @@ static bool report_target(struct report *report, struct target *t)
 		report_loss(report, t, lost);
 	else
 		t->answered = report->now;
-	/* A start reserves every disk of the volume group, even one that the volume does not use. */
+	/* A start reserves every disk of the volume group, even one that is unused. */
 	if (below.silent || (group.silent && (t->reservation || group.silent == group.n)))
 		(void)fprintf(report->out, "silent %" PRIu64 " no path to disk %s answers\n",
 			      t->number, below.silent ? below.label : group.label);

@@ -164,7 +164,7 @@ int queueing_restore(const char *note, bool end, char text[static RESERVE_WHY_SI
 {
 	_cleanup_(journal_close) struct journal journal = {.fd = -1};
 	int r = journal_open(note, 0, &journal), restored = 0, failure = 0;
-	char later[RESERVE_WHY_SIZE];
+	char later[RESERVE_WHY_SIZE] = "";
 
 	if (r == -ENOENT)
 		return 0;

@@ -138,6 +138,8 @@ struct resource_type {
 	/* What is kept for all of its type. NULL: nothing is. */
 	int (*begin)(struct resources *resources, void **ret_state);
 	void (*end)(void *state);
+	/* A resource of any type is being stopped, or its operation aborted. May be NULL. */
+	void (*stop_begins)(void *state);
 	/* Starts or stops a resource. -errno: that was not begun, and `cannot` (start, stop) says
 	 * what; RESOURCE_DONE: it is done; 0: the answer follows. */
 	int (*run)(const struct resource_order *order);

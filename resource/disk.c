@@ -6,6 +6,7 @@
 #include "resource/disk.h"
 #include "resource/env.h"
 #include "resource/types.h"
+#include "resource/unblock.h"
 #include "util/program.h"
 
 #include <ctype.h>
@@ -373,6 +374,9 @@ const struct resource_type resource_disk = {
 	.reserves = reserves,
 	.need = need,
 	.shared_disk = shared_disk,
+	.begin = unblock_begin,
+	.end = unblock_end,
+	.stop_begins = unblock_wake,
 	.run = run,
 	.cannot = {"cannot run " DISK_PROGRAM, "cannot run " DISK_PROGRAM},
 	.kill = resources_end_program,

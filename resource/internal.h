@@ -77,7 +77,6 @@ struct resources {
 	uint8_t doubts[RESOURCES_MAX]; /* enum monitor_doubt, by number */
 	bool said_no_cgroups;
 	struct others *others;
-	struct unblock *unblock;
 };
 
 static inline const struct resource_config *resources_at(const struct resources *r, uint16_t index)

@@ -7,7 +7,6 @@
 #include "resource/held.h"
 #include "resource/internal.h"
 #include "resource/others.h"
-#include "resource/unblock.h"
 #include "util/log.h"
 
 #include <assert.h>
@@ -374,8 +373,9 @@ void resources_action(struct resources *r, const struct core_action *action)
 	order.context.urgent = action->resource.urgent;
 	order.context.alone = action->resource.alone;
 	order.context.force = action->resource.force;
-	if (action->type != CORE_ACTION_RESOURCE_START)
-		unblock_wake(r->unblock);
+	for (size_t i = 0; action->type != CORE_ACTION_RESOURCE_START && r->host.types[i]; i++)
+		if (r->host.types[i]->stop_begins)
+			r->host.types[i]->stop_begins(r->states[i]);
 	if (order.config->everywhere)
 		instances_action(r, action);
 	else if (action->type != CORE_ACTION_RESOURCE_KILL)
@@ -764,8 +764,6 @@ int resources_new(const struct resource_host *host, const char *run_directory,
 	}
 	if (k >= 0)
 		k = others_new(r, &r->others);
-	if (k >= 0)
-		k = unblock_new(r, &r->unblock);
 	if (k < 0) {
 		(void)resources_free(r);
 		return k;
@@ -779,7 +777,6 @@ struct resources *resources_free(struct resources *r)
 	if (!r)
 		return NULL;
 	r->others = others_free(r->others);
-	r->unblock = unblock_free(r->unblock);
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		free(r->verifications[i]);
 	for (size_t i = 0; r->host.types[i]; i++)

@@ -138,11 +138,12 @@ static int on_round(sd_event_source *, uint64_t, void *userdata)
 	return 0;
 }
 
-void unblock_wake(struct unblock *u)
+void unblock_wake(void *state)
 {
+	struct unblock *u = state;
 	const struct config *config = resources_host(u->resources)->config;
 
-	for (uint16_t i = 0; u->timer && i < config->n_resources; i++)
+	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type == &resource_disk) {
 			schedule(u, FIRST_US);
 			return;
@@ -150,39 +151,31 @@ void unblock_wake(struct unblock *u)
 }
 
 /* The first round continues the work of the previous daemon. */
-static int begin(struct unblock *u)
+int unblock_begin(struct resources *resources, void **ret_state)
 {
-	const struct resource_host *host = resources_host(u->resources);
-	int r = sd_event_add_time_relative(host->event, &u->timer, CLOCK_BOOTTIME, FIRST_US,
-					   ACCURACY_US, on_round, u);
-
-	return r < 0 ? r : sd_event_source_set_priority(u->timer, host->priority);
-}
-
-int unblock_new(struct resources *resources, struct unblock **ret)
-{
-	const struct resource_type *const *type = resources_host(resources)->types;
+	const struct resource_host *host = resources_host(resources);
 	struct unblock *u = calloc(1, sizeof *u);
 	int r;
 
 	if (!u)
 		return -ENOMEM;
 	u->resources = resources;
-	while (*type && *type != &resource_disk)
-		type++;
-	r = *type ? begin(u) : 0;
+	r = sd_event_add_time_relative(host->event, &u->timer, CLOCK_BOOTTIME, FIRST_US,
+				       ACCURACY_US, on_round, u);
+	if (r >= 0)
+		r = sd_event_source_set_priority(u->timer, host->priority);
 	if (r < 0) {
-		(void)unblock_free(u);
+		unblock_end(u);
 		return r;
 	}
-	*ret = u;
+	*ret_state = u;
 	return 0;
 }
 
-struct unblock *unblock_free(struct unblock *u)
+void unblock_end(void *state)
 {
-	if (u)
-		(void)sd_event_source_disable_unref(u->timer);
+	struct unblock *u = state;
+
+	(void)sd_event_source_disable_unref(u->timer);
 	free(u);
-	return NULL;
 }

@@ -14,14 +14,13 @@
 
 #include "include/resource.h"
 
-struct unblock;
+/* These are the hooks `begin`, `end` and `stop_begins` of the resource type disk. */
 
-/* `resources` must outlive the result. Returns -errno. */
-_must_check_ int unblock_new(struct resources *resources, struct unblock **ret);
-/* Accepts NULL. Returns NULL. */
-struct unblock *unblock_free(struct unblock *unblock);
-/* Call this when a stop begins or an operation is aborted. Rounds then run until no disk is due to
- * stop, no stop is in progress in a group with a disk, and all queueing is restored. */
-void unblock_wake(struct unblock *unblock);
+/* `resources` must outlive the state. Returns -errno. */
+_must_check_ int unblock_begin(struct resources *resources, void **ret_state);
+void unblock_end(void *state);
+/* Rounds then run until no disk is due to stop, no stop is in progress in a group with a disk, and
+ * all queueing is restored. */
+void unblock_wake(void *state);
 
 #endif
