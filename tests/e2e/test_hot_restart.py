@@ -329,6 +329,24 @@ def test_unmappable_state(use_cluster):
     starts_cold(c, w, owner, reason)
 
 
+def test_other_state_version(use_cluster):
+    """The saved state has the same fields, but another MEANING: it is never resumed."""
+    c = use_cluster(cluster().up())
+    owner, w = ready(c)
+    since, reason = w.now(), 'this version of holdfastd cannot go on'
+    with open(f'{c.dir}/{owner}/run/memory', 'r+b') as f:
+        version, = struct.unpack('Q', os.pread(f.fileno(), 8, 8))  # after the magic number
+        os.pwrite(f.fileno(), struct.pack('Q', version - 1), 8)
+    upgrade = c.run_in(owner, f'{lib.BIN}/holdfastd', '--hand-over', '--config',
+                       f'{c.dir}/{owner}/conf', check=False)
+    check(upgrade.returncode == 75 and reason in upgrade.stderr, f'{upgrade}')
+    check(c.agents[owner].poll() is None and c.holders() == [owner], 'the old daemon has ended')
+    nothing_lost(c, w, since)
+    c.kill_agent(owner)
+    starts_cold(c, w, owner, reason)
+    check(not resumed(c, owner), 'the state was resumed')
+
+
 def test_pair_without_peer(use_cluster):
     """Upgrades and kills while the peer is silent, and after it has stopped cleanly (K16a)."""
     c = Pair()
