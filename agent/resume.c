@@ -27,18 +27,14 @@
 #define RESTART_US (5 * USEC_PER_SEC)
 /* The version of what the core's fields mean, where their names do not tell: no agent goes on with
  * a core of another version. A new field must mean with 0 what was so without it. */
-#define MEANING 1
+#define MEANING 2
 
 /*
  * Fields and enum values of earlier builds that a hot restart may discard, spelled as in
- * tests/golden/core-state.txt, for example "groups[].ask.by". List one only if the core is safe
+ * tests/golden/core-state.txt, for example "node.gap_us". List one only if the core is safe
  * without its value; a renamed field never is. Empty the list when MEANING is raised.
  */
-static const char *const dropped[] = {
-	"groups[].ask.since", /* probes begin again after a restart */
-	"groups[].ask.claim",
-	NULL,
-};
+static const char *const dropped[] = {NULL};
 
 enum life {
 	LIFE_ENDED,	/* by itself */

@@ -10,7 +10,7 @@ static bool is_of(const struct core_exclusion_config *rule, uint16_t group)
 /* The group may use that node, or may still be there. */
 static bool stands_on(const struct core *c, uint16_t group, unsigned int node)
 {
-	return c->intents[group].owner == node ||
+	return c->desired.groups[group].owner == node ||
 	       c->peers[node].groups[group].state != GROUP_OFFLINE;
 }
 
@@ -51,7 +51,7 @@ bool exclude_avoids(const struct core *c, uint16_t group, unsigned int node)
 
 bool place_misses_hold(const struct core *c, unsigned int node)
 {
-	const struct quorum_disk *d = &c->disk;
+	const struct quorum_disk *d = &c->qdisk;
 
 	if (!c->cfg.disk_timeout_us || core_majority(c, own(c)->installed.members))
 		return false;
@@ -153,12 +153,14 @@ bool place_listed(const struct core *c, uint16_t group, unsigned int node)
 
 bool place_unfit(const struct core *c, uint16_t group, unsigned int node)
 {
-	return monitor_critical_error(c, node) || node_mask_has(c->groups[group].shut, node);
+	return monitor_critical_error(c, node) ||
+	       node_mask_has(c->groups.entries[group].shut, node);
 }
 
 static bool unchecked(const struct core *c, uint16_t group, unsigned int node)
 {
-	return node_mask_has(c->groups[group].unchecked, node) || copies_unknown(c, group, node);
+	return node_mask_has(c->groups.entries[group].unchecked, node) ||
+	       copies_unknown(c, group, node);
 }
 
 bool place_candidate(const struct core *c, uint16_t group, unsigned int node)
@@ -204,7 +206,7 @@ bool place_worn_out(const struct core *c, uint16_t group)
 {
 	uint8_t limit = c->cfg.groups[group].failover_limit;
 
-	return limit && c->intents[group].failovers >= limit;
+	return limit && c->desired.groups[group].failovers >= limit;
 }
 
 /*
@@ -213,7 +215,7 @@ bool place_worn_out(const struct core *c, uint16_t group)
  */
 static bool stop_failed_on(const struct core *c, uint16_t group, unsigned int node)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 	bool asks = alone_in_view(c);
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
@@ -229,7 +231,7 @@ static bool stop_failed_on(const struct core *c, uint16_t group, unsigned int no
  */
 static bool is_dark(const struct core *c, uint16_t group, unsigned int node)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 	const struct group_actual *told = &c->peers[node].groups[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)

@@ -19,14 +19,14 @@ static bool is_confirmed_off(const struct core *c)
 {
 	const struct peer *other = other_node(c);
 
-	return node_mask_has(c->by_person, core_other(c)) && !other->heard &&
+	return node_mask_has(c->quorum.admin_confirmed, core_other(c)) && !other->heard &&
 	       other->echo_incarnation <= other->fenced_incarnation;
 }
 
 void alone_confirmed(struct core *c)
 {
-	c->pair.confirmed_lease = c->lease_number + !c->lease_valid;
-	c->pair.arbiter_is_back = false;
+	c->arbiter.pair.confirmed_lease = c->lease.number + !c->lease.valid;
+	c->arbiter.pair.arbiter_is_back = false;
 }
 
 /*
@@ -35,7 +35,8 @@ void alone_confirmed(struct core *c)
  */
 bool alone_ignores_replies(const struct core *c)
 {
-	return c->cfg.arbiter && is_confirmed_off(c) && c->lease_number <= c->pair.confirmed_lease;
+	return c->cfg.arbiter && is_confirmed_off(c) &&
+	       c->lease.number <= c->arbiter.pair.confirmed_lease;
 }
 
 /* The peer has told this incarnation that it stops, and nothing of a later life was heard. */
@@ -52,7 +53,7 @@ bool alone_peer_has_left(const struct core *c)
 /* Rules A12, A13. */
 static bool needs_no_arbiter(const struct core *c)
 {
-	return alone_peer_has_left(c) || (is_confirmed_off(c) && !c->pair.arbiter_is_back);
+	return alone_peer_has_left(c) || (is_confirmed_off(c) && !c->arbiter.pair.arbiter_is_back);
 }
 
 bool alone_receives_peer(const struct core *c)
@@ -72,20 +73,20 @@ static bool is_leaving(const struct core *c)
 
 bool alone_awaits_peer(const struct core *c)
 {
-	return c->cfg.arbiter && c->pair.stop_mark && !is_leaving(c);
+	return c->cfg.arbiter && c->arbiter.pair.stop_mark && !is_leaving(c);
 }
 
 bool alone_may_announce_stop(const struct core *c)
 {
 	return !c->cfg.arbiter || alone_peer_has_left(c) ||
-	       (c->pair.stop_mark && c->pair.stop_mark_stored);
+	       (c->arbiter.pair.stop_mark && c->arbiter.pair.stop_mark_stored);
 }
 
 bool alone_stop_mark_is_pending(const struct core *c)
 {
 	return c->cfg.arbiter && !own(c)->store_failed &&
-	       (c->pair.stop_mark != c->pair.stop_mark_stored ||
-		c->pair.stop_mark != c->pair.stop_mark_in_flight);
+	       (c->arbiter.pair.stop_mark != c->arbiter.pair.stop_mark_stored ||
+		c->arbiter.pair.stop_mark != c->arbiter.pair.stop_mark_in_flight);
 }
 
 /* Whether the peer may be running without an arbiter because this node has stopped. */
@@ -97,25 +98,25 @@ static bool needs_stop_mark(const struct core *c)
 		return false;
 	other = other_node(c);
 	if (is_leaving(c))
-		return c->pair.stop_mark || alone_receives_peer(c);
-	return c->pair.stop_mark && !is_confirmed_off(c) &&
+		return c->arbiter.pair.stop_mark || alone_receives_peer(c);
+	return c->arbiter.pair.stop_mark && !is_confirmed_off(c) &&
 	       !(other->verified && other->head.peer[c->self].incarnation == own(c)->incarnation);
 }
 
 static void update_stop_mark(struct core *c)
 {
-	if (c->pair.stop_mark != needs_stop_mark(c)) {
-		c->pair.stop_mark = !c->pair.stop_mark;
+	if (c->arbiter.pair.stop_mark != needs_stop_mark(c)) {
+		c->arbiter.pair.stop_mark = !c->arbiter.pair.stop_mark;
 		todo(c, TODO_PERSIST | TODO_AGAIN);
 	}
 	if (!alone_awaits_peer(c)) {
-		c->pair.awaits_since = HA_TIME_ZERO;
-		c->pair.awaits_logged = false;
-	} else if (!c->pair.awaits_since.us) {
-		c->pair.awaits_since = c->now;
-	} else if (!c->pair.awaits_logged &&
-		   ha_time_since(c->now, c->pair.awaits_since) >= c->cfg.startup_wait_us) {
-		c->pair.awaits_logged = true;
+		c->arbiter.pair.awaits_since = HA_TIME_ZERO;
+		c->arbiter.pair.awaits_logged = false;
+	} else if (!c->arbiter.pair.awaits_since.us) {
+		c->arbiter.pair.awaits_since = c->now;
+	} else if (!c->arbiter.pair.awaits_logged &&
+		   ha_time_since(c->now, c->arbiter.pair.awaits_since) >= c->cfg.startup_wait_us) {
+		c->arbiter.pair.awaits_logged = true;
 		core_say(c, EVENT_AWAITING_PEER, core_other(c));
 	}
 }
@@ -135,17 +136,18 @@ static bool is_idle(const struct peer *other)
 /* An arbiter has answered a question of the last timeout. */
 static bool is_reached(const struct core *c)
 {
-	return c->arbiter_asked.us && ha_time_since(c->now, c->arbiter_asked) < own(c)->timeout_us;
+	return c->arbiter.last_ping_at.us &&
+	       ha_time_since(c->now, c->arbiter.last_ping_at) < own(c)->timeout_us;
 }
 
 void alone_arbiter_replied(struct core *c, const struct core_event *event)
 {
 	if (!is_reached(c))
-		c->pair.reached_since = event->arbiter.asked;
-	c->arbiter_asked = ha_time_max(c->arbiter_asked, event->arbiter.asked);
-	if (ha_time_since(c->arbiter_asked, c->pair.reached_since) >=
+		c->arbiter.pair.reached_since = event->arbiter.asked;
+	c->arbiter.last_ping_at = ha_time_max(c->arbiter.last_ping_at, event->arbiter.asked);
+	if (ha_time_since(c->arbiter.last_ping_at, c->arbiter.pair.reached_since) >=
 	    STEADY_TIMEOUTS * c->cfg.timeout_us)
-		c->pair.arbiter_is_back = true;
+		c->arbiter.pair.arbiter_is_back = true;
 }
 
 /* Rule A3. */
@@ -153,7 +155,8 @@ bool alone_is_enough(const struct core *c)
 {
 	const struct peer *other;
 
-	if (!c->cfg.arbiter || c->cluster.regroups || alone_awaits_peer(c)) /* rules J4, A12 */
+	if (!c->cfg.arbiter || c->desired.cluster.regroups ||
+	    alone_awaits_peer(c)) /* rules J4, A12 */
 		return false;
 	other = other_node(c);
 	return needs_no_arbiter(c) || (is_reached(c) && (!other->heard || is_idle(other)));
@@ -178,23 +181,23 @@ static uint64_t unattended_lease_us(const struct core *c)
  * therefore cut back in the step that first hears the peer, before a heartbeat says so (K16a). */
 ha_time alone_lease_limit(const struct core *c)
 {
-	if (!c->cfg.arbiter || (has_long_lease(c) && !c->cluster.regroups))
+	if (!c->cfg.arbiter || (has_long_lease(c) && !c->desired.cluster.regroups))
 		return HA_TIME_NEVER;
-	return ha_time_max(c->quorum_until, ha_time_add(c->now, own(c)->lease_us));
+	return ha_time_max(c->lease.quorum_until, ha_time_add(c->now, own(c)->lease_us));
 }
 
 bool core_lease_needs_daemon(const struct core *c)
 {
-	return alone_in_view(c) && c->lease_valid && !mode_is_empty(c) &&
-	       ha_time_since(c->lease_until, c->now) <= own(c)->lease_us;
+	return alone_in_view(c) && c->lease.valid && !mode_is_empty(c) &&
+	       ha_time_since(c->lease.until, c->now) <= own(c)->lease_us;
 }
 
 /* Rule A3: the lease, by this agent's word. HA_TIME_ZERO: none. */
 ha_time alone_until(const struct core *c)
 {
-	ha_time from = c->arbiter_asked;
+	ha_time from = c->arbiter.last_ping_at;
 
-	if (!c->cfg.arbiter || c->cluster.regroups)
+	if (!c->cfg.arbiter || c->desired.cluster.regroups)
 		return HA_TIME_ZERO;
 	if (has_long_lease(c))
 		return ha_time_add(c->now, unattended_lease_us(c));
@@ -207,14 +210,14 @@ ha_time alone_until(const struct core *c)
  * nodes, votes or takeover change (rules J4, J9). */
 bool alone_in_view(const struct core *c)
 {
-	return c->cfg.arbiter && !c->cluster.regroups && own(c)->installed.epoch &&
+	return c->cfg.arbiter && !c->desired.cluster.regroups && own(c)->installed.epoch &&
 	       own(c)->installed.members == node_bit(c->self);
 }
 
 /* Rule A4: the other has gone on since; no row may be written before there is a newer view. */
 bool alone_is_overtaken(const struct core *c, const struct view *v)
 {
-	return c->cfg.arbiter && c->epoch_seen > v->epoch;
+	return c->cfg.arbiter && c->membership.highest_epoch > v->epoch;
 }
 
 /* Rule A4: one node takes even epochs and the other odd ones, so no two views have the same. */
@@ -237,7 +240,7 @@ static bool is_unheard(const struct core *c)
 
 bool alone_has_address(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
 		if (c->cfg.resources[i].address)
@@ -260,8 +263,8 @@ static uint64_t overdue_left(const struct core *c)
  */
 static bool counts_already(const struct core *c)
 {
-	if (!c->cfg.arbiter || c->cluster.regroups || alone_awaits_peer(c) || !is_reached(c) ||
-	    overdue_left(c))
+	if (!c->cfg.arbiter || c->desired.cluster.regroups || alone_awaits_peer(c) ||
+	    !is_reached(c) || overdue_left(c))
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (!alone_has_address(c, g))
@@ -281,22 +284,23 @@ void alone_step(struct core *c)
 {
 	bool alone;
 
-	if (c->cfg.arbiter || c->pair.stop_mark)
+	if (c->cfg.arbiter || c->arbiter.pair.stop_mark)
 		update_stop_mark(c);
 	alone = alone_is_enough(c) || counts_already(c);
 	if (c->cfg.arbiter && (is_unheard(c) || is_apart(c)))
 		todo(c, TODO_GROUPS); /* alone_may_hold() */
-	if (alone && c->alone_since.us && !ha_time_before(c->alone_since, c->gap_end))
+	if (alone && c->arbiter.quorate_since.us &&
+	    !ha_time_before(c->arbiter.quorate_since, c->node.gap_end))
 		return;
-	if (!alone && !c->alone_since.us)
+	if (!alone && !c->arbiter.quorate_since.us)
 		return;
-	c->alone_since = alone ? c->now : HA_TIME_ZERO;
+	c->arbiter.quorate_since = alone ? c->now : HA_TIME_ZERO;
 	todo(c, TODO_PLACE | TODO_GROUPS);
 }
 
 ha_time alone_deadline(const struct core *c)
 {
-	if (!c->cfg.arbiter || c->alone_since.us || !overdue_left(c))
+	if (!c->cfg.arbiter || c->arbiter.quorate_since.us || !overdue_left(c))
 		return HA_TIME_NEVER;
 	return ha_time_add(c->now, overdue_left(c));
 }
@@ -325,7 +329,7 @@ static bool was_sent_before(const struct core *c, ha_time at)
 static bool runs_elsewhere(const struct core *c, uint16_t group)
 {
 	const struct peer *other = other_node(c);
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 	uint8_t state = other->groups[group].state;
 
 	return other->heard && !other->mismatch && !other->objects_differ &&
@@ -363,10 +367,10 @@ static bool outlasts_lossy_peer(const struct core *c, uint16_t group)
 
 bool alone_may_hold(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	bool ours = row->owner == c->self;
 
-	if (c->groups[group].ask.yields)
+	if (c->groups.entries[group].ask.yields)
 		return false;
 	/* a row that the other wrote alone takes nothing away that it does not run */
 	if (!ours && row->version.epoch == own(c)->installed.epoch)

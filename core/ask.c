@@ -27,7 +27,7 @@ static bool may_run_on(const struct core *c, uint16_t group, uint8_t node)
 
 static bool runs_here(const struct core *c, uint16_t group)
 {
-	return c->groups[group].run || c->groups[group].state != GROUP_OFFLINE;
+	return c->groups.entries[group].run || c->groups.entries[group].state != GROUP_OFFLINE;
 }
 
 bool ask_is_free(const struct core *c, uint16_t group)
@@ -37,7 +37,7 @@ bool ask_is_free(const struct core *c, uint16_t group)
 	if (!alone_in_view(c))
 		return true;
 	return place_proof(c, core_other(c), &at) != PROOF_NOT_CONFIRMED &&
-	       (c->groups[group].ask.claimed || alone_ignores_replies(c));
+	       (c->groups.entries[group].ask.claimed || alone_ignores_replies(c));
 }
 
 static bool is_alone(const struct core *c)
@@ -54,22 +54,22 @@ static bool may_probe(const struct core *c)
 	unsigned int other = core_other(c);
 
 	return !alone_ignores_replies(c) &&
-	       (c->alone_since.us ||
+	       (c->arbiter.quorate_since.us ||
 		(alone_in_view(c) && c->peers[other].heard && !core_same_objects(c, other)));
 }
 
 /* False if replies may have been missed since `at`: the agent stalled or was not alone. */
 static bool has_listened_since(const struct core *c, ha_time at)
 {
-	return may_probe(c) && !ha_time_before(at, c->alone_since) &&
-	       !ha_time_before(at, c->gap_end);
+	return may_probe(c) && !ha_time_before(at, c->arbiter.quorate_since) &&
+	       !ha_time_before(at, c->node.gap_end);
 }
 
 /* ---- the evidence ---- */
 
 static void reset_count(struct core *c, enum probe_set set)
 {
-	struct probe_count *count = &c->probing.count[set];
+	struct probe_count *count = &c->arbiter.probing.count[set];
 
 	count->since = HA_TIME_ZERO;
 	count->valid = count->lost = 0;
@@ -83,13 +83,13 @@ static void reset_counts(struct core *c)
 
 static unsigned int rounds_needed(const struct core *c, enum probe_set set)
 {
-	const struct probe_count *count = &c->probing.count[set];
+	const struct probe_count *count = &c->arbiter.probing.count[set];
 	unsigned int recent = c->connectivity.own.loss_percent * PAIR_RECENT_PINGS / 100;
 	unsigned int lost = count->lost > recent ? count->lost : recent;
 	unsigned int n = PAIR_ROUNDS_CLEAN + PAIR_ROUNDS_PER_LOSS * lost;
 	unsigned int sweep = set == PROBE_SET_UNKNOWN ? PAIR_ROUNDS_A_GROUP * count->addressed : 0;
 
-	if (n > PAIR_ROUNDS_MAX || c->probing.peer_alive)
+	if (n > PAIR_ROUNDS_MAX || c->arbiter.probing.peer_alive)
 		n = PAIR_ROUNDS_MAX;
 	return n > sweep ? n : sweep;
 }
@@ -97,7 +97,7 @@ static unsigned int rounds_needed(const struct core *c, enum probe_set set)
 /* Rule A5: whether the evidence for `set` is complete at `at`, after `more` further rounds. */
 static bool is_proven(const struct core *c, enum probe_set set, unsigned int more, ha_time at)
 {
-	const struct probe_count *count = &c->probing.count[set];
+	const struct probe_count *count = &c->arbiter.probing.count[set];
 
 	return count->since.us && count->valid + more >= rounds_needed(c, set) &&
 	       ha_time_reached(ha_time_add(count->since, place_silence_us(c)), at);
@@ -116,7 +116,7 @@ static bool peer_holds_nothing(const struct core *c)
 /* The evidence for its set applies to this group. */
 static bool is_covered(const struct core *c, uint16_t group)
 {
-	const struct question *q = &c->groups[group].ask;
+	const struct question *q = &c->groups.entries[group].ask;
 
 	return q->set == PROBE_SET_PEER || (q->set == PROBE_SET_UNKNOWN && q->n > 0);
 }
@@ -126,7 +126,7 @@ static bool is_covered(const struct core *c, uint16_t group)
 static void note_holder(struct core *c, uint16_t group)
 {
 	const struct peer *other = &c->peers[core_other(c)];
-	struct question *q = &c->groups[group].ask;
+	struct question *q = &c->groups.entries[group].ask;
 	bool reported = other->verified && other->head_received.us == c->now.us &&
 			core_same_objects(c, core_other(c));
 
@@ -134,17 +134,18 @@ static void note_holder(struct core *c, uint16_t group)
 		q->holder = PROBE_SET_PEER;
 	else if (q->holder == PROBE_SET_PEER ? reported : !may_probe(c))
 		q->holder = PROBE_SET_NONE;
-	if (c->groups[group].run)
+	if (c->groups.entries[group].run)
 		q->holder = PROBE_SET_NONE;
 }
 
 static enum probe_set set_of(const struct core *c, uint16_t group)
 {
-	const struct question *q = &c->groups[group].ask;
+	const struct question *q = &c->groups.entries[group].ask;
 
 	/* A group that failed to stop here needs evidence too before it may continue (rule G17). */
-	if (!may_probe(c) || c->groups[group].run || (runs_here(c, group) && !is_alone(c)) ||
-	    c->intents[group].wanted != WANTED_ONLINE || !may_run_on(c, group, c->self))
+	if (!may_probe(c) || c->groups.entries[group].run ||
+	    (runs_here(c, group) && !is_alone(c)) ||
+	    c->desired.groups[group].wanted != WANTED_ONLINE || !may_run_on(c, group, c->self))
 		return PROBE_SET_NONE;
 	if (!alone_has_address(c, group))
 		return PROBE_SET_PEER;
@@ -154,7 +155,7 @@ static enum probe_set set_of(const struct core *c, uint16_t group)
 /* Earlier rounds say nothing about a group that has just joined a set. */
 static void sort_group(struct core *c, uint16_t group)
 {
-	struct question *q = &c->groups[group].ask;
+	struct question *q = &c->groups.entries[group].ask;
 	enum probe_set set = set_of(c, group);
 
 	if (set != q->set) {
@@ -164,25 +165,25 @@ static void sort_group(struct core *c, uint16_t group)
 		q->answered = q->answered && set != PROBE_SET_NONE;
 		reset_count(c, set);
 	}
-	c->probing.count[set].members++;
+	c->arbiter.probing.count[set].members++;
 	if (alone_has_address(c, group))
-		c->probing.count[set].addressed++;
+		c->arbiter.probing.count[set].addressed++;
 }
 
 static void sort_groups(struct core *c)
 {
 	for (enum probe_set set = 0; set < PROBE_SET_COUNT_; set++) {
-		struct probe_count *count = &c->probing.count[set];
+		struct probe_count *count = &c->arbiter.probing.count[set];
 
 		count->members = count->addressed = 0;
 		if (!has_listened_since(c, count->since) && count->since.us)
 			reset_count(c, set);
 	}
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct question *q = &c->groups[g].ask;
+		struct question *q = &c->groups.entries[g].ask;
 
 		q->claimed = false; /* a claim is good only for the step in which it ends */
-		q->yields = q->yields && c->groups[g].run;
+		q->yields = q->yields && c->groups.entries[g].run;
 		q->answered = q->answered && may_probe(c);
 		if (q->operation && ha_time_since(c->now, q->sent) >= c->cfg.request_timeout_us)
 			q->operation = 0; /* its result was lost */
@@ -190,7 +191,7 @@ static void sort_groups(struct core *c)
 		sort_group(c, g);
 	}
 	if (!alone_in_view(c) && c->peers[core_other(c)].heard)
-		c->probing.peer_alive = false;
+		c->arbiter.probing.peer_alive = false;
 }
 
 /* ---- starting a round ---- */
@@ -203,7 +204,7 @@ static uint64_t round_us(const struct core *c)
 /* On a slow path the round waits longer, or no control ping would ever return in time. */
 static uint64_t wait_us(const struct core *c, bool claim)
 {
-	uint64_t us = 2 * c->probing.rtt_us;
+	uint64_t us = 2 * c->arbiter.probing.rtt_us;
 
 	if (us > c->cfg.timeout_us)
 		us = c->cfg.timeout_us;
@@ -214,25 +215,25 @@ static uint64_t wait_us(const struct core *c, bool claim)
 
 static struct core_action *ask(struct core *c, uint16_t group, uint64_t us)
 {
-	struct question *q = &c->groups[group].ask;
+	struct question *q = &c->groups.entries[group].ask;
 	struct core_action *a = core_act(c, CORE_ACTION_ASK);
 
 	q->operation = operation_next(c);
 	q->sent = c->now;
-	q->held = c->groups[group].run;
+	q->held = c->groups.entries[group].run;
 	a->ask.operation = q->operation;
 	a->ask.group = group;
 	a->ask.wait_us = us;
 	a->ask.turn = q->turn;
 	/* The rounds may not have reached the one address that the peer still serves (rule A6). */
-	a->ask.unicast = !q->held && c->probing.round.claim && !peer_holds_nothing(c);
+	a->ask.unicast = !q->held && c->arbiter.probing.round.claim && !peer_holds_nothing(c);
 	a->ask.peer = c->peers[core_other(c)].head.macs;
 	return a;
 }
 
 static bool can_probe(const struct core *c, uint16_t group, enum probe_set set)
 {
-	const struct question *q = &c->groups[group].ask;
+	const struct question *q = &c->groups.entries[group].ask;
 
 	return q->set == set && !q->operation && ha_time_reached(q->next, c->now) &&
 	       alone_has_address(c, group);
@@ -242,7 +243,8 @@ static bool can_probe(const struct core *c, uint16_t group, enum probe_set set)
 static uint16_t next_target(const struct core *c, enum probe_set set)
 {
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
-		uint16_t g = (uint16_t)((c->probing.count[set].cursor + i) % c->cfg.n_groups);
+		uint16_t g =
+			(uint16_t)((c->arbiter.probing.count[set].cursor + i) % c->cfg.n_groups);
 
 		if (can_probe(c, g, set))
 			return g;
@@ -261,7 +263,7 @@ static uint16_t claim_target(const struct core *c, enum probe_set set)
 
 static bool is_ready(const struct core *c, enum probe_set set)
 {
-	const struct probe_count *count = &c->probing.count[set];
+	const struct probe_count *count = &c->arbiter.probing.count[set];
 
 	return count->members && ha_time_reached(count->next, c->now) &&
 	       (!count->addressed || next_target(c, set) != NO_GROUP);
@@ -289,7 +291,8 @@ static bool claim_is_due(const struct core *c, enum probe_set set)
 	if (!free && !is_proven(c, set, 1, end))
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups[g].ask.set == set && (free || is_covered(c, g)) && would_take(c, g))
+		if (c->groups.entries[g].ask.set == set && (free || is_covered(c, g)) &&
+		    would_take(c, g))
 			return true;
 	return false;
 }
@@ -298,7 +301,7 @@ static bool claim_is_due(const struct core *c, enum probe_set set)
 static enum probe_set next_set(const struct core *c)
 {
 	bool peer = is_ready(c, PROBE_SET_PEER), unknown = is_ready(c, PROBE_SET_UNKNOWN);
-	enum probe_set last = (enum probe_set)c->probing.round.set;
+	enum probe_set last = (enum probe_set)c->arbiter.probing.round.set;
 
 	if (is_ready(c, PROBE_SET_FOREIGN) && last != PROBE_SET_FOREIGN)
 		return PROBE_SET_FOREIGN;
@@ -316,7 +319,7 @@ static enum probe_set next_set(const struct core *c)
  */
 static void begin_round(struct core *c, enum probe_set set, bool claim)
 {
-	struct probe_round *round = &c->probing.round;
+	struct probe_round *round = &c->arbiter.probing.round;
 	uint16_t target = claim ? claim_target(c, set) : next_target(c, set);
 	uint64_t us = wait_us(c, claim);
 
@@ -326,9 +329,10 @@ static void begin_round(struct core *c, enum probe_set set, bool claim)
 				      .target = target,
 				      .set = (uint8_t)set,
 				      .claim = claim};
-	c->probing.next_round = ha_time_add(c->now, (claim ? PAIR_CLAIM_ROUNDS : 1) * round_us(c));
+	c->arbiter.probing.next_round =
+		ha_time_add(c->now, (claim ? PAIR_CLAIM_ROUNDS : 1) * round_us(c));
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct question *q = &c->groups[g].ask;
+		struct question *q = &c->groups.entries[g].ask;
 
 		if (q->set == PROBE_SET_NONE || q->operation || g == target)
 			continue;
@@ -339,15 +343,15 @@ static void begin_round(struct core *c, enum probe_set set, bool claim)
 	/* The probe and the ping leave back to back, so that a burst of loss hits both. */
 	if (target != NO_GROUP) {
 		ask(c, target, us)->ask.claim = claim;
-		c->groups[target].ask.turn++;
-		c->probing.count[set].cursor = (uint16_t)(target + 1);
+		c->groups.entries[target].ask.turn++;
+		c->arbiter.probing.count[set].cursor = (uint16_t)(target + 1);
 	}
 	core_act(c, CORE_ACTION_PING)->ping.operation = round->operation;
 }
 
 static void step_rounds(struct core *c)
 {
-	struct probing *p = &c->probing;
+	struct probing *p = &c->arbiter.probing;
 
 	if (!p->round.operation && p->count[PROBE_SET_NONE].members == c->cfg.n_groups)
 		return;
@@ -361,20 +365,20 @@ static void step_rounds(struct core *c)
 			begin_round(c, next_set(c), false);
 	}
 	if (!p->round.operation)
-		c->ask_deadline = p->next_round;
+		c->arbiter.probe_deadline = p->next_round;
 	else if (ha_time_before(c->now, p->round.ends)) /* later, the last result ends the round */
-		c->ask_deadline = p->round.ends;
+		c->arbiter.probe_deadline = p->round.ends;
 }
 
 static bool is_held(const struct core *c, uint16_t group)
 {
-	return c->groups[group].run && alone_has_address(c, group);
+	return c->groups.entries[group].run && alone_has_address(c, group);
 }
 
 /* Rule A8: each held group at least once in a timeout, but at most at half the rate of rounds. */
 static void step_held(struct core *c)
 {
-	struct probing *p = &c->probing;
+	struct probing *p = &c->arbiter.probing;
 	bool any = false;
 	uint64_t gap_us;
 
@@ -390,17 +394,17 @@ static void step_held(struct core *c)
 		do
 			p->last_held = (uint16_t)((p->last_held + 1) % c->cfg.n_groups);
 		while (!is_held(c, p->last_held));
-		if (!c->groups[p->last_held].ask.operation) {
+		if (!c->groups.entries[p->last_held].ask.operation) {
 			(void)ask(c, p->last_held, wait_us(c, true));
-			c->groups[p->last_held].ask.turn++;
+			c->groups.entries[p->last_held].ask.turn++;
 		}
 	}
-	c->ask_deadline = ha_time_min(c->ask_deadline, p->next_held);
+	c->arbiter.probe_deadline = ha_time_min(c->arbiter.probe_deadline, p->next_held);
 }
 
 void ask_step(struct core *c)
 {
-	c->ask_deadline = HA_TIME_NEVER;
+	c->arbiter.probe_deadline = HA_TIME_NEVER;
 	if (!c->cfg.arbiter)
 		return;
 	sort_groups(c);
@@ -412,7 +416,7 @@ void ask_step(struct core *c)
 
 static void note_reply(struct core *c, uint16_t group, const struct core_event *event)
 {
-	struct question *q = &c->groups[group].ask;
+	struct question *q = &c->groups.entries[group].ask;
 	uint64_t outcome = !runs_here(c, group) ? 0 : q->yields ? 2 : 1;
 	bool by_peer =
 		event->asked.result == ASKED_ANSWERED && c->peers[core_other(c)].head.macs.n > 0;
@@ -433,17 +437,18 @@ static void note_reply(struct core *c, uint16_t group, const struct core_event *
 /* Rule A5: one reply from the peer covers all of its groups. */
 static void peer_replied(struct core *c, uint16_t group, const struct core_event *event)
 {
-	struct probing *p = &c->probing;
+	struct probing *p = &c->arbiter.probing;
 
-	if (c->groups[group].ask.holder != PROBE_SET_PEER)
+	if (c->groups.entries[group].ask.holder != PROBE_SET_PEER)
 		reset_count(c, PROBE_SET_UNKNOWN);
-	c->groups[group].ask.holder = PROBE_SET_PEER;
+	c->groups.entries[group].ask.holder = PROBE_SET_PEER;
 	reset_count(c, PROBE_SET_PEER);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (g == group || c->groups[g].ask.set == PROBE_SET_PEER)
+		if (g == group || c->groups.entries[g].ask.set == PROBE_SET_PEER)
 			note_reply(c, g, event);
 	/* The kernel of a peer whose agent has died still replies until its lease ends. */
-	if (!alone_in_view(c) || ha_time_since(c->now, c->installed_at) < place_silence_us(c))
+	if (!alone_in_view(c) ||
+	    ha_time_since(c->now, c->membership.installed_at) < place_silence_us(c))
 		return;
 	p->peer_alive = true;
 	p->count[PROBE_SET_PEER].next = ha_time_add(c->now, c->cfg.timeout_us);
@@ -451,16 +456,16 @@ static void peer_replied(struct core *c, uint16_t group, const struct core_event
 
 static void third_machine_replied(struct core *c, uint16_t group, const struct core_event *event)
 {
-	c->groups[group].ask.holder = PROBE_SET_FOREIGN;
-	c->groups[group].ask.n = 0;
-	c->probing.count[PROBE_SET_FOREIGN].next = ha_time_add(c->now, c->cfg.timeout_us);
+	c->groups.entries[group].ask.holder = PROBE_SET_FOREIGN;
+	c->groups.entries[group].ask.n = 0;
+	c->arbiter.probing.count[PROBE_SET_FOREIGN].next = ha_time_add(c->now, c->cfg.timeout_us);
 	note_reply(c, group, event);
 }
 
 static void take_round_result(struct core *c, uint16_t group, const struct core_event *event)
 {
-	struct probe_round *round = &c->probing.round;
-	struct question *q = &c->groups[group].ask;
+	struct probe_round *round = &c->arbiter.probing.round;
+	struct question *q = &c->groups.entries[group].ask;
 
 	switch (event->asked.result) {
 	case ASKED_NOBODY:
@@ -488,7 +493,7 @@ static void take_round_result(struct core *c, uint16_t group, const struct core_
 /* Rule A8: the second node gives way to the peer, but never to a third machine. */
 static void take_held_result(struct core *c, uint16_t group, const struct core_event *event)
 {
-	struct question *q = &c->groups[group].ask;
+	struct question *q = &c->groups.entries[group].ask;
 	uint8_t result = event->asked.result;
 	bool may_be_peer = c->peers[core_other(c)].head.macs.n > 0 || !alone_peer_has_left(c);
 
@@ -498,14 +503,14 @@ static void take_held_result(struct core *c, uint16_t group, const struct core_e
 		return;
 	q->yields =
 		result == ASKED_ANSWERED && may_be_peer && core_is_second(c) && alone_in_view(c);
-	c->probing.peer_alive |= q->yields;
+	c->arbiter.probing.peer_alive |= q->yields;
 	note_reply(c, group, event);
 }
 
 void ask_answered(struct core *c, const struct core_event *event)
 {
 	for (uint16_t g = 0; event->asked.operation && g < c->cfg.n_groups; g++) {
-		struct question *q = &c->groups[g].ask;
+		struct question *q = &c->groups.entries[g].ask;
 
 		if (q->operation != event->asked.operation)
 			continue;
@@ -514,7 +519,7 @@ void ask_answered(struct core *c, const struct core_event *event)
 			return;
 		if (!q->held)
 			take_round_result(c, g, event);
-		else if (c->groups[g].run)
+		else if (c->groups.entries[g].run)
 			take_held_result(c, g, event);
 		if (event->asked.result != ASKED_NOBODY)
 			todo(c, TODO_PLACE | TODO_GROUPS);
@@ -527,17 +532,18 @@ void ask_arbiter_answered(struct core *c, const struct core_event *event)
 	if (!ha_time_reached(event->arbiter.asked, c->now))
 		return; /* a time in the future is not of this clock */
 	alone_arbiter_replied(c, event);
-	c->probing.rtt_us = ha_time_since(c->now, event->arbiter.asked);
-	if (event->arbiter.operation && event->arbiter.operation == c->probing.round.operation)
-		c->probing.round.echoed = true;
+	c->arbiter.probing.rtt_us = ha_time_since(c->now, event->arbiter.asked);
+	if (event->arbiter.operation &&
+	    event->arbiter.operation == c->arbiter.probing.round.operation)
+		c->arbiter.probing.round.echoed = true;
 }
 
 /* ---- the end of a round ---- */
 
 static void count_round(struct core *c)
 {
-	const struct probe_round *round = &c->probing.round;
-	struct probe_count *count = &c->probing.count[round->set];
+	const struct probe_round *round = &c->arbiter.probing.round;
+	struct probe_count *count = &c->arbiter.probing.count[round->set];
 
 	if (!count->since.us)
 		count->since = round->sent;
@@ -547,7 +553,7 @@ static void count_round(struct core *c)
 	}
 	count->valid = (uint16_t)(count->valid + (count->valid < UINT16_MAX));
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct question *q = &c->groups[g].ask;
+		struct question *q = &c->groups.entries[g].ask;
 
 		if (g == round->target && q->n < UINT8_MAX)
 			q->n++;
@@ -561,8 +567,8 @@ static void count_round(struct core *c)
 /* Rule A6. Without an arbiter there is no control ping, and after a clean stop none is needed. */
 static void end_claim(struct core *c)
 {
-	const struct probe_round *round = &c->probing.round;
-	const struct probe_count *count = &c->probing.count[round->set];
+	const struct probe_round *round = &c->arbiter.probing.round;
+	const struct probe_count *count = &c->arbiter.probing.count[round->set];
 	bool free = peer_holds_nothing(c);
 
 	if (!round->echoed && !alone_peer_has_left(c))
@@ -570,7 +576,7 @@ static void end_claim(struct core *c)
 	if (!free && !is_proven(c, (enum probe_set)round->set, 0, c->now))
 		return;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct question *q = &c->groups[g].ask;
+		struct question *q = &c->groups.entries[g].ask;
 
 		if (q->set != round->set || q->holder == PROBE_SET_FOREIGN ||
 		    q->sent.us != round->sent.us || !(free || is_covered(c, g)))
@@ -582,18 +588,18 @@ static void end_claim(struct core *c)
 		core_say(c, EVENT_PROBES_UNANSWERED, core_other(c), count->valid, count->lost,
 			 ha_time_since(c->now, count->since));
 	if (round->set == PROBE_SET_PEER)
-		c->probing.peer_alive = false;
+		c->arbiter.probing.peer_alive = false;
 	todo(c, TODO_PLACE | TODO_GROUPS);
 }
 
 void ask_end_round(struct core *c)
 {
-	struct probe_round *round = &c->probing.round;
+	struct probe_round *round = &c->arbiter.probing.round;
 
 	if (!round->operation || !ha_time_reached(round->ends, c->now))
 		return;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups[g].ask.operation && !c->groups[g].ask.held)
+		if (c->groups.entries[g].ask.operation && !c->groups.entries[g].ask.held)
 			return;
 	round->operation = 0;
 	if (round->spoiled || !has_listened_since(c, round->sent))

@@ -14,17 +14,17 @@ static bool is_off(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
 
-	return p->fenced_incarnation >= c->disk.seen[n].beat.incarnation && !p->heard &&
+	return p->fenced_incarnation >= c->qdisk.seen[n].beat.incarnation && !p->heard &&
 	       !c->cfg.nodes[n].storage_levels;
 }
 
 ha_time beats_free_at(const struct core *c, unsigned int n)
 {
-	const struct disk_beat *b = &c->disk.seen[n].beat;
+	const struct disk_beat *b = &c->qdisk.seen[n].beat;
 
 	if (!b->hold_us || is_off(c, n))
 		return HA_TIME_ZERO;
-	return ha_time_add(c->disk.seen[n].hold_since, lease_clear_us(c, b->hold_us));
+	return ha_time_add(c->qdisk.seen[n].hold_since, lease_clear_us(c, b->hold_us));
 }
 
 /*
@@ -35,7 +35,7 @@ static void end_proofs(struct core *c, unsigned int n, uint64_t incarnation)
 {
 	struct peer *p = &c->peers[n];
 
-	c->disk.seen[n].held = incarnation;
+	c->qdisk.seen[n].held = incarnation;
 	if (p->left_incarnation < incarnation)
 		p->left_incarnation = 0;
 	if (p->fenced_incarnation < incarnation) {
@@ -46,7 +46,7 @@ static void end_proofs(struct core *c, unsigned int n, uint64_t incarnation)
 
 void beats_see(struct core *c, unsigned int n, const struct disk_beat *beat)
 {
-	struct disk_seen *s = &c->disk.seen[n];
+	struct disk_seen *s = &c->qdisk.seen[n];
 
 	/* rule B3: what is older than what was read before is no news */
 	if (beat->incarnation < s->beat.incarnation ||
@@ -62,9 +62,10 @@ void beats_see(struct core *c, unsigned int n, const struct disk_beat *beat)
 		end_proofs(c, n, beat->incarnation);
 	/* Who gets the hold has claimed above its last owner, for epochs above his (B12). Not so
 	 * one who tells late what he wanted to write before. */
-	c->disk.overtaken |= s->read && beat->renewal != s->beat.renewal &&
-			     beat->claim > c->disk.beat.claim && beat->epoch > c->disk.beat.epoch &&
-			     c->disk.hold_until.us && node_mask_has(c->disk.against, n);
+	c->qdisk.overtaken |= s->read && beat->renewal != s->beat.renewal &&
+			      beat->claim > c->qdisk.beat.claim &&
+			      beat->epoch > c->qdisk.beat.epoch && c->qdisk.hold_until.us &&
+			      node_mask_has(c->qdisk.against, n);
 	s->read = true;
 	s->beat = *beat;
 }
@@ -72,7 +73,7 @@ void beats_see(struct core *c, unsigned int n, const struct disk_beat *beat)
 /* This agent did not run, and has not seen what was written meanwhile. */
 static bool was_away(const struct core *c)
 {
-	return c->gap_end.us == c->now.us && c->gap_us >= hold_interval_us(c);
+	return c->node.gap_end.us == c->now.us && c->node.gap_us >= hold_interval_us(c);
 }
 
 /* Rule B3a: `n` says on the LAN that its disk works, and is not seen on ours. A node that has died
@@ -80,7 +81,7 @@ static bool was_away(const struct core *c)
 static void judge_disk(struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
-	struct disk_seen *s = &c->disk.seen[n];
+	struct disk_seen *s = &c->qdisk.seen[n];
 	bool expected =
 		p->heard && !p->stalled && p->verified && p->head.on_disk && own(c)->on_disk;
 
@@ -88,12 +89,12 @@ static void judge_disk(struct core *c, unsigned int n)
 		s->expected = HA_TIME_ZERO;
 	else if (!s->expected.us)
 		s->expected = c->now;
-	if (node_mask_has(c->disk.fresh, n))
-		c->disk.apart &= ~node_bit(n);
-	else if (s->expected.us && !node_mask_has(c->disk.apart, n) &&
+	if (node_mask_has(c->qdisk.fresh, n))
+		c->qdisk.apart &= ~node_bit(n);
+	else if (s->expected.us && !node_mask_has(c->qdisk.apart, n) &&
 		 ha_time_since(p->head_received, ha_time_max(s->expected, s->written)) >=
 			 2 * hold_length_us(c)) {
-		c->disk.apart |= node_bit(n);
+		c->qdisk.apart |= node_bit(n);
 		core_say(c, EVENT_DISK_OTHER, (uint8_t)n);
 	}
 }
@@ -101,11 +102,11 @@ static void judge_disk(struct core *c, unsigned int n)
 /* Rule B4: `n` is silent on the LAN, and has written since; earlier writes may be read late. */
 static bool is_seen(const struct core *c, unsigned int n)
 {
-	const struct disk_seen *s = &c->disk.seen[n];
+	const struct disk_seen *s = &c->qdisk.seen[n];
 	const struct peer *p = &c->peers[n];
-	uint64_t late_us = node_mask_has(c->disk.shown, n) ? 0 : 2 * hold_interval_us(c);
+	uint64_t late_us = node_mask_has(c->qdisk.shown, n) ? 0 : 2 * hold_interval_us(c);
 
-	return node_mask_has(c->disk.fresh, n) && !p->heard && s->beat.mode != NODE_MODE_STOPPED &&
+	return node_mask_has(c->qdisk.fresh, n) && !p->heard && s->beat.mode != NODE_MODE_STOPPED &&
 	       ha_time_reached(half_listened_at(c), c->now) &&
 	       (!p->verified || p->silence_us >= ha_time_since(c->now, s->written) + late_us);
 }
@@ -115,19 +116,19 @@ void beats_judge(struct core *c)
 	unsigned int n;
 
 	node_mask_for_each (n, core_all(c) & ~node_bit(c->self)) {
-		const struct disk_seen *s = &c->disk.seen[n];
+		const struct disk_seen *s = &c->qdisk.seen[n];
 		bool fresh = s->written.us && ha_time_since(c->now, s->written) < hold_length_us(c);
 		node_mask bit = node_bit(n);
 		bool shown;
 
-		if (fresh != node_mask_has(c->disk.fresh, n))
+		if (fresh != node_mask_has(c->qdisk.fresh, n))
 			todo(c, TODO_PLACE); /* as in beats_see() */
-		c->disk.fresh = fresh ? c->disk.fresh | bit : c->disk.fresh & ~bit;
+		c->qdisk.fresh = fresh ? c->qdisk.fresh | bit : c->qdisk.fresh & ~bit;
 		judge_disk(c, n);
 		shown = is_seen(c, n);
-		if (shown == node_mask_has(c->disk.shown, n))
+		if (shown == node_mask_has(c->qdisk.shown, n))
 			continue;
-		c->disk.shown ^= bit;
+		c->qdisk.shown ^= bit;
 		if (shown)
 			core_say(c, EVENT_DISK_SEEN, (uint8_t)n);
 		else if (!c->peers[n].heard)
@@ -144,7 +145,7 @@ void beats_judge(struct core *c)
  */
 static int has_ended(struct core *c, const struct disk_beat *slot)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 
 	if (!slot->hold_us)
 		return 1;
@@ -158,7 +159,7 @@ static int has_ended(struct core *c, const struct disk_beat *slot)
 
 int beats_inherit(struct core *c, const struct disk_beat *slot)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 	int r;
 
 	if (slot->incarnation >= own(c)->incarnation) {
@@ -169,8 +170,9 @@ int beats_inherit(struct core *c, const struct disk_beat *slot)
 	if (r <= 0)
 		return r;
 	d->beat = *slot;
-	d->left_until = slot->hold_us ? ha_time_add(c->started, lease_clear_us(c, slot->hold_us))
-				      : HA_TIME_ZERO;
+	d->left_until = slot->hold_us
+				? ha_time_add(c->node.started_at, lease_clear_us(c, slot->hold_us))
+				: HA_TIME_ZERO;
 	epoch_heard(c, slot->epoch);
 	return 1;
 }

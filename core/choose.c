@@ -17,10 +17,11 @@ static unsigned int against(const struct core *c, uint16_t group, unsigned int n
 	unsigned int sum = 0;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		if (!team_has(c, group, g) || (g != group && c->intents[g].wanted != WANTED_ONLINE))
+		if (!team_has(c, group, g) ||
+		    (g != group && c->desired.groups[g].wanted != WANTED_ONLINE))
 			continue;
-		sum += c->groups[g].against[node];
-		sum += !runs && node_mask_has(c->groups[g].unsure, node);
+		sum += c->groups.entries[g].against[node];
+		sum += !runs && node_mask_has(c->groups.entries[g].unsure, node);
 	}
 	return sum;
 }
@@ -47,7 +48,7 @@ static bool runs_already(const struct core *c, uint16_t group, unsigned int node
 uint8_t place_choose(const struct core *c, uint16_t group)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	node_mask nodes = wait_nodes(c, group);
 	unsigned int best_rank = UINT32_MAX;
 	uint8_t best = NODE_NONE;
@@ -107,7 +108,7 @@ uint8_t place_preferred(const struct core *c, uint16_t group, uint8_t than)
 uint8_t place_better(const struct core *c, uint16_t group)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	node_mask nodes = wait_nodes(c, group);
 	uint16_t other;
 
@@ -126,7 +127,7 @@ uint8_t place_better(const struct core *c, uint16_t group)
 /* The group itself is to blame, often enough. */
 static bool at_limit(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	return place_worn_out(c, group) &&
 	       (row->cause == CAUSE_FAILURE || row->cause == CAUSE_MONITOR);
@@ -134,12 +135,12 @@ static bool at_limit(const struct core *c, uint16_t group)
 
 static bool needs_person(const struct core *c, uint16_t group)
 {
-	uint8_t cause = c->intents[group].cause;
+	uint8_t cause = c->desired.groups[group].cause;
 
 	if (!c->cfg.groups[group].failover_manual)
 		return false;
 	if (cause == CAUSE_GATE) /* it waits for the node where it was (rule M8) */
-		return place_choose(c, group) != c->intents[group].target;
+		return place_choose(c, group) != c->desired.groups[group].target;
 	return cause == CAUSE_FAILOVER || cause == CAUSE_FAILURE || cause == CAUSE_MONITOR;
 }
 
@@ -150,9 +151,10 @@ enum group_block place_block(const struct core *c, uint16_t group, uint16_t *ret
 		return GROUP_BLOCK_SITE;
 	if (pause_lasts(c, group))
 		return GROUP_BLOCK_CHANGE;
-	if (core_suspended(c) && !c->groups[group].under_way) /* nothing starts by itself (O1) */
+	if (core_suspended(c) &&
+	    !c->groups.entries[group].under_way) /* nothing starts by itself (O1) */
 		return GROUP_BLOCK_SUSPENDED;
-	if (c->intents[group].failovers == FAILOVERS_HALTED)
+	if (c->desired.groups[group].failovers == FAILOVERS_HALTED)
 		return GROUP_BLOCK_HALTED;
 	if (at_limit(c, group))
 		return GROUP_BLOCK_LIMIT;

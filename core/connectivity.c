@@ -36,7 +36,8 @@ static uint64_t stable_us(uint64_t timeout_us)
 /* Time since `at`, but not from before this daemon started or last stalled (rule D3). */
 static uint64_t observed_us(const struct core *c, ha_time at)
 {
-	return ha_time_since(c->now, ha_time_max(at, ha_time_max(c->started, c->gap_end)));
+	return ha_time_since(c->now,
+			     ha_time_max(at, ha_time_max(c->node.started_at, c->node.gap_end)));
 }
 
 /* ---- the arbiter ---- */
@@ -62,12 +63,13 @@ static enum arbiter_reach judge_arbiter(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;
 	uint64_t timeout_us = arbiter_timeout_us(c);
-	bool replied = c->arbiter_asked.us && ha_time_since(c->now, c->arbiter_asked) < timeout_us;
+	bool replied = c->arbiter.last_ping_at.us &&
+		       ha_time_since(c->now, c->arbiter.last_ping_at) < timeout_us;
 
 	if (!c->cfg.arbiter && !c->cfg.pings_arbiter)
 		return ARBITER_REACH_UNKNOWN;
 	if (!replied && (s->own.arbiter == ARBITER_REACH_LOST ||
-			 observed_us(c, c->arbiter_asked) >= timeout_us)) {
+			 observed_us(c, c->arbiter.last_ping_at) >= timeout_us)) {
 		s->lost_at = c->now;
 		return ARBITER_REACH_LOST;
 	}
@@ -85,7 +87,7 @@ static bool other_reaches_arbiter(const struct core *c, ha_time since)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, c->all & ~node_bit(c->self)) {
+	node_mask_for_each (n, c->membership.configured & ~node_bit(c->self)) {
 		const struct peer *p = &c->peers[n];
 
 		if (p->heard && !p->stalled && !p->mismatch && c->cfg.nodes[n].hosts &&
@@ -108,15 +110,16 @@ static bool is_cut_off(struct core *c)
 		s->behind_since = HA_TIME_ZERO;
 		return false;
 	}
-	if (!s->behind_since.us || ha_time_before(s->behind_since, c->gap_end))
+	if (!s->behind_since.us || ha_time_before(s->behind_since, c->node.gap_end))
 		s->behind_since = c->now;
 	return other_reaches_arbiter(c, ha_time_add(s->behind_since, arbiter_timeout_us(c)));
 }
 
 static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 {
-	struct group *g = &c->groups[group];
-	ha_time since = ha_time_max(ha_time_max(c->arbiter_asked, c->started), g->since);
+	struct group *g = &c->groups.entries[group];
+	ha_time since =
+		ha_time_max(ha_time_max(c->arbiter.last_ping_at, c->node.started_at), g->since);
 	bool serves = cut_off && g->state == GROUP_ONLINE;
 
 	if (g->cut_off == cut_off)
@@ -143,8 +146,8 @@ static void judge_groups(struct core *c)
 	for (uint16_t g = 0; (was || s->recovering) && g < c->cfg.n_groups; g++) {
 		const struct core_group_config *config = &c->cfg.groups[g];
 
-		if (memchr(config->nodes, c->self, config->n_nodes) || c->groups[g].cut_off)
-			set_group_cut_off(c, g, c->groups[g].run ? cut_off : s->recovering);
+		if (memchr(config->nodes, c->self, config->n_nodes) || c->groups.entries[g].cut_off)
+			set_group_cut_off(c, g, c->groups.entries[g].run ? cut_off : s->recovering);
 	}
 }
 
@@ -168,7 +171,8 @@ void connectivity_heard(struct core *c, uint8_t node)
 	struct round_trip *trip = &c->connectivity.round_trips[node];
 	uint64_t us = ha_time_since(c->now, echo->stamp);
 
-	if (ha_time_before(echo->stamp, c->gap_end)) /* our own stall is not the network's delay */
+	if (ha_time_before(echo->stamp,
+			   c->node.gap_end)) /* our own stall is not the network's delay */
 		return;
 	trip->us = echo->heard && us > echo->age_us ? us - echo->age_us : 0;
 	for (enum lease_phase phase = 0; phase < LEASE_PHASE_COUNT_; phase++) {
@@ -196,7 +200,7 @@ static uint64_t majority_delay_us(const struct core *c, enum lease_phase phase)
 	uint64_t shortest = 0;
 	unsigned int n;
 
-	node_mask_for_each (n, c->all & ~node_bit(c->self)) {
+	node_mask_for_each (n, c->membership.configured & ~node_bit(c->self)) {
 		uint64_t us = connectivity_delay_us(c, n, phase);
 
 		if (us && (!shortest || us < shortest))
@@ -210,8 +214,8 @@ static uint64_t majority_delay_us(const struct core *c, enum lease_phase phase)
 static void judge_lease(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;
-	bool has_lost = !c->lease_valid && c->lease_number > 1;
-	bool watches = own(c)->wanted && (!c->lease_valid || s->own.starved);
+	bool has_lost = !c->lease.valid && c->lease.number > 1;
+	bool watches = own(c)->wanted && (!c->lease.valid || s->own.starved);
 	uint64_t delay_us =
 		watches ? majority_delay_us(c, has_lost ? LEASE_BEGIN : LEASE_RENEW) : 0;
 	uint64_t delay_ms = delay_us / USEC_PER_MSEC;

@@ -66,7 +66,7 @@ struct event *copies_say(const struct core *c, struct event *e)
 void copies_forget(struct core *c)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		c->copies[v].doubt = UINT64_MAX;
+		c->replicas.entries[v].doubt = UINT64_MAX;
 	todo(c, TODO_PERSIST);
 }
 
@@ -78,7 +78,7 @@ void copies_forget(struct core *c)
 void copies_recall(struct core *c)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++) {
-		uint64_t *doubt = &c->copies[v].doubt;
+		uint64_t *doubt = &c->replicas.entries[v].doubt;
 
 		if (!*doubt && c->cfg.disk_timeout_us && copies_in_doubt(c, v)) {
 			*doubt = own(c)->installed.epoch;
@@ -86,7 +86,7 @@ void copies_recall(struct core *c)
 		}
 		if (*doubt == UINT64_MAX && own(c)->installed.epoch)
 			*doubt = own(c)->installed.epoch;
-		if (!*doubt || c->volume_intents[v].version.epoch < *doubt)
+		if (!*doubt || c->desired.volumes[v].version.epoch < *doubt)
 			continue;
 		*doubt = 0;
 		todo(c, TODO_PERSIST);
@@ -99,9 +99,9 @@ void copies_recall(struct core *c)
  */
 uint8_t copies_doubt(const struct core *c, unsigned int v)
 {
-	if (core_decides(c) && c->volume_intents[v].version.epoch != own(c)->installed.epoch)
+	if (core_decides(c) && c->desired.volumes[v].version.epoch != own(c)->installed.epoch)
 		return DOUBT_VIEW;
-	return c->copies[v].doubt ? DOUBT_HERE : DOUBT_NONE;
+	return c->replicas.entries[v].doubt ? DOUBT_HERE : DOUBT_NONE;
 }
 
 /* The coordinator's verdict; without a view, this node's own. */
@@ -117,7 +117,7 @@ bool copies_in_doubt(const struct core *c, unsigned int v)
 bool copies_are_known(const struct core *c)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		if (c->volume_intents[v].version.epoch != own(c)->installed.epoch)
+		if (c->desired.volumes[v].version.epoch != own(c)->installed.epoch)
 			return false;
 	return core_settled(c, c->self);
 }
@@ -129,7 +129,8 @@ static node_mask who_remembers(const struct core *c, unsigned int v)
 	unsigned int n;
 
 	node_mask_for_each (n, own(c)->installed.members) {
-		if (is_self(c, n) ? !c->copies[v].doubt : told_by(c, v, n)->doubt != DOUBT_HERE)
+		if (is_self(c, n) ? !c->replicas.entries[v].doubt
+				  : told_by(c, v, n)->doubt != DOUBT_HERE)
 			mask |= node_bit(n);
 	}
 	return mask;
@@ -138,7 +139,7 @@ static node_mask who_remembers(const struct core *c, unsigned int v)
 /* The member that the row names has the volume online, so no other node was given it since. */
 static bool is_had(const struct core *c, unsigned int v)
 {
-	uint8_t by = c->volume_intents[v].by;
+	uint8_t by = c->desired.volumes[v].by;
 	uint16_t resource = config_of(c, v)->resource;
 
 	return resource != UINT16_MAX && node_mask_has(own(c)->installed.members, by) &&
@@ -155,11 +156,13 @@ static bool is_known(const struct core *c, unsigned int v)
 {
 	node_mask members = own(c)->installed.members, knowing = who_remembers(c, v);
 
-	if ((c->stood && c->volume_intents[v].version.epoch >= c->stood) || is_had(c, v))
+	if ((c->replicas.source_epoch &&
+	     c->desired.volumes[v].version.epoch >= c->replicas.source_epoch) ||
+	    is_had(c, v))
 		return true;
 	return core_majority(c, knowing) ||
 	       (knowing == members && (!(c->cfg.fence_tie || core_fences_halves(c)) ||
-				       !(core_voters(c) & ~members & ~c->sure)));
+				       !(core_voters(c) & ~members & ~c->replicas.known_peers)));
 }
 
 /* ---- who has the data (rule U5) ---- */
@@ -180,13 +183,13 @@ bool copies_usable(const struct core *c, unsigned int v, unsigned int node)
 {
 	uint8_t copy = c->peers[node].volumes[v].copy;
 
-	return copy_is_whole(copy) || (c->volume_intents[v].force && is_there(copy));
+	return copy_is_whole(copy) || (c->desired.volumes[v].force && is_there(copy));
 }
 
 /* The copy on `node` has every acknowledged write, or an administrator has chosen it. */
 static bool is_complete(const struct core *c, unsigned int v, unsigned int node)
 {
-	return node_mask_has(c->volume_intents[v].current & config_of(c, v)->copies, node) &&
+	return node_mask_has(c->desired.volumes[v].current & config_of(c, v)->copies, node) &&
 	       copies_usable(c, v, node) && !copies_in_doubt(c, v);
 }
 
@@ -204,7 +207,7 @@ bool copies_complete(const struct core *c, uint16_t group, unsigned int node)
 
 bool copies_unused(const struct core *c, unsigned int v)
 {
-	const struct volume_intent *row = &c->volume_intents[v];
+	const struct volume_intent *row = &c->desired.volumes[v];
 
 	return row->by == NODE_NONE && !row->word && !row->request.number;
 }
@@ -212,7 +215,7 @@ bool copies_unused(const struct core *c, unsigned int v)
 /* Never used, and no row can have been forgotten that says otherwise: there are no data to lose. */
 static bool is_fresh(const struct core *c, unsigned int v)
 {
-	return copies_unused(c, v) && !c->copies[v].doubt && !copies_in_doubt(c, v);
+	return copies_unused(c, v) && !c->replicas.entries[v].doubt && !copies_in_doubt(c, v);
 }
 
 /* Only copies that the row names count: no report could make another one complete. */
@@ -223,7 +226,7 @@ bool copies_unknown(const struct core *c, uint16_t group, unsigned int node)
 		uint8_t copy = c->peers[node].volumes[v].copy;
 
 		if (resource != UINT16_MAX && c->cfg.resources[resource].group == group &&
-		    node_mask_has(c->volume_intents[v].current, node) &&
+		    node_mask_has(c->desired.volumes[v].current, node) &&
 		    (copy == COPY_UNKNOWN || (is_fresh(c, v) && !copies_usable(c, v, node))))
 			return true;
 	}
@@ -246,7 +249,7 @@ bool copies_away(const struct core *c, uint16_t group)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
 		const struct core_volume_config *cfg = config_of(c, v);
-		const struct copy *k = &c->copies[v];
+		const struct copy *k = &c->replicas.entries[v];
 
 		if (cfg->paired && cfg->resource != UINT16_MAX &&
 		    c->cfg.resources[cfg->resource].group == group &&
@@ -308,7 +311,7 @@ bool copies_old_in(const struct core *c, uint16_t group, node_mask nodes)
 /* Writes a newer word of the node that was given the volume into the row (U4). True if it did. */
 static bool take_word(struct core *c, unsigned int v)
 {
-	struct volume_intent *row = &c->volume_intents[v];
+	struct volume_intent *row = &c->desired.volumes[v];
 	const struct volume_actual *told;
 
 	if (!node_mask_has(own(c)->installed.members, row->by) || !core_settled(c, row->by) ||
@@ -333,7 +336,7 @@ static bool is_given(const struct core *c, unsigned int v)
 	uint16_t resource = config_of(c, v)->resource;
 
 	return resource != UINT16_MAX &&
-	       c->intents[c->cfg.resources[resource].group].owner != NODE_NONE;
+	       c->desired.groups[c->cfg.resources[resource].group].owner != NODE_NONE;
 }
 
 /*
@@ -352,11 +355,11 @@ static bool take_same(struct core *c, unsigned int v)
 
 		if (!core_settled(c, n) || !core_same_objects(c, n) || told->with != copies)
 			continue;
-		c->volume_intents[v] = (struct volume_intent){.version = intent_next_version(c),
-							      .request.node = NODE_NONE,
-							      .current = copies,
-							      .by = NODE_NONE,
-							      .word = told->word};
+		c->desired.volumes[v] = (struct volume_intent){.version = intent_next_version(c),
+							       .request.node = NODE_NONE,
+							       .current = copies,
+							       .by = NODE_NONE,
+							       .word = told->word};
 		return true;
 	}
 	return false;
@@ -371,7 +374,7 @@ static bool give_to_owner(struct core *c, unsigned int v)
 {
 	uint16_t resource = config_of(c, v)->resource;
 	uint16_t group = resource == UINT16_MAX ? 0 : c->cfg.resources[resource].group;
-	uint8_t owner = c->intents[group].owner, by = c->volume_intents[v].by;
+	uint8_t owner = c->desired.groups[group].owner, by = c->desired.volumes[v].by;
 	unsigned int n;
 
 	node_mask_for_each (n, own(c)->installed.members)
@@ -390,7 +393,7 @@ bool copies_take(struct core *c)
 	bool changed = false;
 
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		struct volume_intent *row = &c->volume_intents[v];
+		struct volume_intent *row = &c->desired.volumes[v];
 
 		if (row->version.epoch == own(c)->installed.epoch) {
 			changed |= take_word(c, v) || give_to_owner(c, v);
@@ -408,7 +411,7 @@ bool copies_take(struct core *c)
 void copies_given(struct core *c, uint16_t group, uint8_t node)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
-		struct volume_intent *row = &c->volume_intents[v];
+		struct volume_intent *row = &c->desired.volumes[v];
 		uint16_t resource = config_of(c, v)->resource;
 
 		if (resource == UINT16_MAX || c->cfg.resources[resource].group != group ||
@@ -443,7 +446,7 @@ bool copies_in_use(const struct core *c, unsigned int v)
  */
 uint8_t copies_promote(struct core *c, const struct request *r)
 {
-	struct volume_intent *row = &c->volume_intents[r->object];
+	struct volume_intent *row = &c->desired.volumes[r->object];
 	uint8_t copy = c->peers[r->target].volumes[r->object].copy;
 
 	if (!node_mask_has(config_of(c, r->object)->copies, r->target))
@@ -473,7 +476,7 @@ uint8_t copies_promote(struct core *c, const struct request *r)
 bool copies_written(const struct core *c, const struct request *r)
 {
 	return r->kind == REQUEST_VOLUME_PROMOTE &&
-	       request_is(&c->volume_intents[r->object].request, &r->id);
+	       request_is(&c->desired.volumes[r->object].request, &r->id);
 }
 
 /* ---- queries ---- */
@@ -481,17 +484,17 @@ bool copies_written(const struct core *c, const struct request *r)
 /* The other site may use a volume of the group, and all that must stop here for that has (Y5). */
 static bool is_quiet(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
-		if (c->resources[i].stop && c->resources[i].state != RESOURCE_OFFLINE)
+		if (c->groups.resources[i].stop && c->groups.resources[i].state != RESOURCE_OFFLINE)
 			return false;
 	return copies_away(c, group);
 }
 
 void core_volume_info(const struct core *c, uint8_t volume, struct core_volume_info *ret)
 {
-	const struct volume_intent *row = &c->volume_intents[volume];
+	const struct volume_intent *row = &c->desired.volumes[volume];
 	uint16_t resource = config_of(c, volume)->resource;
 	unsigned int n;
 
@@ -499,7 +502,8 @@ void core_volume_info(const struct core *c, uint8_t volume, struct core_volume_i
 		.intent = *row,
 		.fresh = is_fresh(c, volume),
 		.doubt = copies_in_doubt(c, volume),
-		.frozen = c->copies[volume].reported && c->copies[volume].report.frozen,
+		.frozen = c->replicas.entries[volume].reported &&
+			  c->replicas.entries[volume].report.frozen,
 	};
 	if (resource != UINT16_MAX) {
 		ret->away = copies_away(c, c->cfg.resources[resource].group);

@@ -124,24 +124,25 @@ static void init_epochs(struct core *c, const struct durable_state *durable)
 {
 	uint64_t lease_before = durable ? durable->lease_max_us : 0;
 
-	own(c)->incarnation = c->born = (durable ? durable->incarnation : 0) + 1;
-	c->generation = durable ? durable->generation : 0;
+	own(c)->incarnation = c->node.first_incarnation = (durable ? durable->incarnation : 0) + 1;
+	c->persist.generation = durable ? durable->generation : 0;
 	/* promises up to the reserve were not written one by one: any may have been made (P2) */
 	own(c)->promised = durable ? durable->epoch_reserve : 0;
-	c->epoch_seen = own(c)->promised;
+	c->membership.highest_epoch = own(c)->promised;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		epoch_heard(c, c->intents[g].version.epoch);
-	epoch_heard(c, c->cluster.version.epoch);
+		epoch_heard(c, c->desired.groups[g].version.epoch);
+	epoch_heard(c, c->desired.cluster.version.epoch);
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		epoch_heard(c, c->volume_intents[v].version.epoch);
+		epoch_heard(c, c->desired.volumes[v].version.epoch);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		/* rules L8, Q5: a view with it, or without it, may have been accepted */
 		c->peers[n].excluded = c->peers[n].included = own(c)->promised;
-	c->lease_max_us = lease_before > c->cfg.lease_us ? lease_before : c->cfg.lease_us;
-	c->lease_lowered = c->now;
+	c->lease.longest_us = lease_before > c->cfg.lease_us ? lease_before : c->cfg.lease_us;
+	c->lease.shortened_at = c->now;
 	/* rule L5: whoever ran before us may have granted up to the moment of its death */
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		c->peers[n].granted_clear = ha_time_add(c->now, lease_clear_us(c, c->lease_max_us));
+		c->peers[n].granted_clear =
+			ha_time_add(c->now, lease_clear_us(c, c->lease.longest_us));
 }
 
 int core_new(const struct core_config *config, const struct durable_state *durable,
@@ -158,16 +159,16 @@ int core_new(const struct core_config *config, const struct durable_state *durab
 	c->cfg = *config;
 	c->self = config->self;
 	core_count_votes(c);
-	c->now = c->started = c->next_beat = c->grants_after = now;
+	c->now = c->node.started_at = c->heartbeat.next_at = c->lease.grants_after = now;
 	c->peers[c->self].life_since = now;
 	core_identify(c);
 	own(c)->mode = NODE_MODE_STARTING;
-	c->monitors_deadline = HA_TIME_NEVER;
+	c->monitors.deadline = HA_TIME_NEVER;
 	own(c)->timeout_us = config->timeout_us;
 	own(c)->lease_us = config->lease_us;
-	c->ratio = 1;
-	c->lease_number = 1;
-	c->unshrunk_us = UINT64_MAX / 2; /* it never did */
+	c->ratio.applied = 1;
+	c->lease.number = 1;
+	c->ratio.since_shrink_us = UINT64_MAX / 2; /* it never did */
 	restore_intents(c, durable);
 	init_epochs(c, durable);
 	group_init(c, leftovers);
@@ -203,22 +204,22 @@ static void take_fenced(struct core *c, const struct core_event *event)
 	fence_is_off(c, node, event->fenced.incarnation, event->fenced.since);
 	if (!event->fenced.by_person)
 		return;
-	c->by_person |= node_bit(node);
+	c->quorum.admin_confirmed |= node_bit(node);
 	alone_confirmed(c);
 }
 
 /* This node is to stop: for good (LEAVE), or until a newer order, as after a final action. */
 static void told_to_stop(struct core *c, const struct core_event *event)
 {
-	const struct node_intent *row = &c->node_intents[c->self];
+	const struct node_intent *row = &c->desired.nodes[c->self];
 
 	if (event->type == CORE_EVENT_LEAVE) {
-		c->leave = true;
+		c->node.leave_requested = true;
 		return;
 	}
-	c->stop_request = row->request;
-	c->stop_service = true;
-	c->stopped_life = row->incarnation ? row->incarnation : own(c)->incarnation;
+	c->node.stop_request = row->request;
+	c->node.stop_latched = true;
+	c->node.stopped_incarnation = row->incarnation ? row->incarnation : own(c)->incarnation;
 }
 
 /* Returns false if the event is not about the resources or monitors of this node. */
@@ -274,7 +275,7 @@ static void take_event(struct core *c, const struct core_event *event)
 		told_to_stop(c, event);
 		break;
 	case CORE_EVENT_WAS_ALONE:
-		c->was_alone = c->cfg.arbiter;
+		c->node.was_alone = c->cfg.arbiter;
 		todo(c, TODO_PLACE);
 		break;
 	case CORE_EVENT_CONFIG_READY:
@@ -357,7 +358,7 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 		volume_step(c); /* goes by what is on the disks */
 		operate_config_step(c);
 	}
-	c->restless |= todo_is(c, TODO_AGAIN);
+	c->not_converged |= todo_is(c, TODO_AGAIN);
 	ask_step(c);
 	disk_send(c);
 	delegate_step(c); /* rule K9: before anything is sent */
@@ -371,20 +372,20 @@ ha_time core_deadline(const struct core *c)
 
 	if (!core_sleeps(c)) /* asleep, the kernel watches silence and lease (K21) */
 		t = ha_time_min(t, detect_deadline(c));
-	if (!core_sleeps(c) && c->lease_valid)
-		t = ha_time_min(t, c->lease_until);
+	if (!core_sleeps(c) && c->lease.valid)
+		t = ha_time_min(t, c->lease.until);
 	t = ha_time_min(t, request_deadline(c));
 	t = ha_time_min(t, ratio_deadline(c));
 	t = ha_time_min(t, mode_deadline(c));
-	t = ha_time_min(t, c->place_deadline);
+	t = ha_time_min(t, c->placement.deadline);
 	t = ha_time_min(t, execute_deadline(c));
 	t = ha_time_min(t, disk_deadline(c));
 	t = ha_time_min(t, site_deadline(c));
-	t = ha_time_min(t, c->groups_deadline);
-	t = ha_time_min(t, c->monitors_deadline);
+	t = ha_time_min(t, c->groups.deadline);
+	t = ha_time_min(t, c->monitors.deadline);
 	if (c->cfg.arbiter)
-		t = ha_time_min(t, ha_time_min(c->ask_deadline, alone_deadline(c)));
-	if (todo_is(c, TODO_PERSIST) && !c->persist_busy)
-		t = ha_time_min(t, c->persist_after);
+		t = ha_time_min(t, ha_time_min(c->arbiter.probe_deadline, alone_deadline(c)));
+	if (todo_is(c, TODO_PERSIST) && !c->persist.busy)
+		t = ha_time_min(t, c->persist.retry_at);
 	return t;
 }

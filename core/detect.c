@@ -112,16 +112,16 @@ static uint64_t silence_after(const struct core *c, uint8_t node, uint64_t add_u
 void detect_advance(struct core *c, uint64_t elapsed_us)
 {
 	uint64_t add = elapsed_us < advance_cap_us(c) ? elapsed_us : advance_cap_us(c);
-	bool late = elapsed_us > add || c->resumed;
+	bool late = elapsed_us > add || c->node.input_missed;
 
-	c->resumed = false;
+	c->node.input_missed = false;
 	if (elapsed_us > add) {
-		c->gap_end = c->now;
-		c->gap_us = elapsed_us - add;
+		c->node.gap_end = c->now;
+		c->node.gap_us = elapsed_us - add;
 	}
-	if (elapsed_us > own(c)->timeout_us && c->ready)
+	if (elapsed_us > own(c)->timeout_us && c->node.incarnation_stored)
 		core_say(c, EVENT_AGENT_STALLED, c->self, elapsed_us);
-	c->unshrunk_us += c->unshrunk_us < UINT64_MAX / 2 ? add : 0;
+	c->ratio.since_shrink_us += c->ratio.since_shrink_us < UINT64_MAX / 2 ? add : 0;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct peer *p = &c->peers[n];
 
@@ -225,7 +225,7 @@ static void judge_isolation(struct core *c, uint8_t node)
 	bool isolated = p->heard && own(c)->installed.epoch && !p->left_incarnation &&
 			!p->mismatch && !node_mask_has(own(c)->wanted, node) &&
 			!node_mask_has(detect_quarantined(c), node) &&
-			ha_time_since(c->now, c->wanted_since) > c->cfg.timeout_us &&
+			ha_time_since(c->now, c->membership.proposed_since) > c->cfg.timeout_us &&
 			ha_time_since(c->now, p->heard_since) > c->cfg.timeout_us &&
 			ha_time_since(c->now, p->life_since) > c->cfg.timeout_us;
 	node_mask hears = 0;
@@ -243,7 +243,7 @@ static void judge_isolation(struct core *c, uint8_t node)
 /* Rule C2: one of the two is about to apply what the cluster has agreed on. */
 static bool is_applying(const struct core *c, const struct peer *p)
 {
-	uint64_t agreed = c->cluster.config_hash;
+	uint64_t agreed = c->desired.cluster.config_hash;
 
 	return agreed && (p->head.config_hash == agreed || c->cfg.config_hash == agreed) &&
 	       ha_time_since(c->now, p->config_since) < c->cfg.request_timeout_us;

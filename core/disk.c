@@ -15,19 +15,19 @@
 
 static struct disk_beat *seen(struct core *c, unsigned int n)
 {
-	return &c->disk.seen[n].beat;
+	return &c->qdisk.seen[n].beat;
 }
 
 /* The next round, but not before its time if the last one failed. */
 static void hurry(struct core *c)
 {
-	c->disk.next = ha_time_min(c->disk.next, ha_time_max(c->now, c->disk.retry_at));
+	c->qdisk.next = ha_time_min(c->qdisk.next, ha_time_max(c->now, c->qdisk.retry_at));
 }
 
 /* Against whom the hold is, or would be (rule B5). */
 static node_mask rivals(const struct core *c)
 {
-	const struct quorum_disk *d = &c->disk;
+	const struct quorum_disk *d = &c->qdisk;
 
 	if (d->stage != DISK_IDLE)
 		return d->against;
@@ -39,10 +39,10 @@ static bool other_is_better(const struct core *c)
 {
 	unsigned int n;
 
-	if (c->disk.fit)
+	if (c->qdisk.fit)
 		return false;
-	node_mask_for_each (n, rivals(c) & c->disk.fresh) {
-		const struct disk_beat *b = &c->disk.seen[n].beat;
+	node_mask_for_each (n, rivals(c) & c->qdisk.fresh) {
+		const struct disk_beat *b = &c->qdisk.seen[n].beat;
 
 		if (b->fit && b->mode == NODE_MODE_ONLINE && c->cfg.nodes[n].hosts &&
 		    core_half(c, (node_bit(n) | b->heard) & rivals(c)))
@@ -68,8 +68,8 @@ static bool is_above(const struct core *c)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, c->disk.against) {
-		if (c->disk.seen[n].beat.claim > c->disk.beat.claim)
+	node_mask_for_each (n, c->qdisk.against) {
+		if (c->qdisk.seen[n].beat.claim > c->qdisk.beat.claim)
 			return true;
 	}
 	return false;
@@ -80,9 +80,9 @@ static bool is_overtaken(const struct core *c)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, c->disk.against) {
-		if (c->disk.seen[n].beat.hold_us &&
-		    ha_time_before(c->disk.looked, c->disk.seen[n].hold_since))
+	node_mask_for_each (n, c->qdisk.against) {
+		if (c->qdisk.seen[n].beat.hold_us &&
+		    ha_time_before(c->qdisk.looked, c->qdisk.seen[n].hold_since))
 			return true;
 	}
 	return false;
@@ -94,7 +94,7 @@ static bool is_overtaken(const struct core *c)
 static bool is_needed(const struct core *c)
 {
 	return own(c)->installed.epoch && (!core_majority(c, own(c)->installed.members) ||
-					   ha_time_before(c->quorum_until, c->lease_until));
+					   ha_time_before(c->lease.quorum_until, c->lease.until));
 }
 
 /* A view that others have yet to accept: it would be good without a hold, and have an old epoch. */
@@ -108,19 +108,19 @@ static bool is_proposed(const struct core *c)
 /* The rest of a half, of which nothing can come any more. */
 static bool is_left_over(const struct core *c)
 {
-	return !c->disk.half && !c->lease_valid && (own(c)->installed.members & ~own(c)->wanted);
+	return !c->qdisk.half && !c->lease.valid && (own(c)->installed.members & ~own(c)->wanted);
 }
 
 /* Rule B10b: nothing here goes on by what is written down. */
 static bool is_unused(const struct core *c)
 {
-	return c->lease_valid ? !is_needed(c) : mode_is_empty(c);
+	return c->lease.valid ? !is_needed(c) : mode_is_empty(c);
 }
 
 /* From here on nothing counts on the hold; judge_hold() has its end written down. */
 static void end_hold(struct core *c)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 	bool held = d->hold_until.us != 0;
 
 	d->stage = DISK_IDLE;
@@ -135,14 +135,14 @@ static void end_hold(struct core *c)
 /* `why`: as EVENT_DISK_HOLD_LOST has it. */
 static void lose(struct core *c, unsigned int why)
 {
-	if (c->disk.hold_until.us)
+	if (c->qdisk.hold_until.us)
 		core_say(c, EVENT_DISK_HOLD_LOST, c->self, why);
 	end_hold(c);
 }
 
 static void let_go(struct core *c)
 {
-	if (c->disk.hold_until.us)
+	if (c->qdisk.hold_until.us)
 		core_say(c, EVENT_DISK_LET_GO, c->self);
 	end_hold(c);
 }
@@ -150,7 +150,7 @@ static void let_go(struct core *c)
 /* Another node wants the hold, too: this one waits before it claims again. */
 static void yield(struct core *c)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 
 	d->half_since = c->now;
 	d->yields = d->yields < YIELDS_MAX ? (uint8_t)(d->yields + 1) : YIELDS_MAX;
@@ -159,27 +159,27 @@ static void yield(struct core *c)
 /* Rules B6 (2), B8: a claim above all claims that were read. */
 static void claim(struct core *c, enum disk_stage stage)
 {
-	uint64_t most = c->disk.beat.claim;
+	uint64_t most = c->qdisk.beat.claim;
 	unsigned int n;
 
 	node_mask_for_each (n, core_all(c))
 		most = seen(c, n)->claim > most ? seen(c, n)->claim : most;
-	c->disk.beat.claim = (most / NODES_MAX + 1) * NODES_MAX + c->self;
-	c->disk.stage = (uint8_t)stage;
+	c->qdisk.beat.claim = (most / NODES_MAX + 1) * NODES_MAX + c->self;
+	c->qdisk.stage = (uint8_t)stage;
 	hurry(c);
 }
 
 /* Rules B6 (4), B7. Each write of the hold, also a retry, has a new number: it counts from now. */
 static void write_hold(struct core *c)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 
-	if (c->epoch_seen + EPOCHS_AHEAD / 2 > d->beat.epoch)
-		d->beat.epoch = c->epoch_seen + EPOCHS_AHEAD;
+	if (c->membership.highest_epoch + EPOCHS_AHEAD / 2 > d->beat.epoch)
+		d->beat.epoch = c->membership.highest_epoch + EPOCHS_AHEAD;
 	/* when a ratio ends, a lease that was given under it goes on */
 	d->beat.hold_us = hold_length_us(c);
-	if (is_needed(c) && ha_time_since(c->lease_until, c->now) > d->beat.hold_us)
-		d->beat.hold_us = ha_time_since(c->lease_until, c->now);
+	if (is_needed(c) && ha_time_since(c->lease.until, c->now) > d->beat.hold_us)
+		d->beat.hold_us = ha_time_since(c->lease.until, c->now);
 	d->hold_until = ha_time_min(d->hold_until, ha_time_add(c->now, d->beat.hold_us));
 	d->beat.renewal++;
 }
@@ -193,7 +193,7 @@ static void go_above(struct core *c)
 
 static void renewed(struct core *c)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 	ha_time until = ha_time_add(d->sent, d->beat.hold_us);
 
 	if (ha_time_reached(until, c->now)) { /* it was too slow */
@@ -214,10 +214,10 @@ static void renewed(struct core *c)
 /* Rule B8: a higher claim was read. Without the hold yet, begin anew: the rival may have had it. */
 static void contest(struct core *c)
 {
-	if (ha_time_before(c->now, c->disk.hold_until)) {
+	if (ha_time_before(c->now, c->qdisk.hold_until)) {
 		claim(c, DISK_CONTESTED);
 	} else if (ha_time_reached(all_free_at(c), c->now)) {
-		c->disk.looked = c->now;
+		c->qdisk.looked = c->now;
 		claim(c, DISK_CLAIMING);
 	} else {
 		yield(c);
@@ -228,7 +228,7 @@ static void contest(struct core *c)
 /* What a round that succeeded means for the hold. */
 static void advance(struct core *c)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 	bool above = is_above(c);
 
 	switch (d->stage) {
@@ -275,8 +275,8 @@ static uint8_t whom_to_end(const struct core *c)
 
 	if (!core_decides(c) || core_suspended(c))
 		return NODE_NONE;
-	node_mask_for_each (n, c->fence_needed & ~own(c)->installed.members) {
-		if (!c->peers[n].heard && c->disk.seen[n].beat.incarnation > c->disk.ordered[n])
+	node_mask_for_each (n, c->fencing.needed & ~own(c)->installed.members) {
+		if (!c->peers[n].heard && c->qdisk.seen[n].beat.incarnation > c->qdisk.ordered[n])
 			return (uint8_t)n;
 	}
 	return NODE_NONE;
@@ -289,9 +289,9 @@ static void poison_order(struct core *c, struct core_action *round)
 	round->disk.order_to = n;
 	if (n == NODE_NONE)
 		return;
-	round->disk.order =
-		(struct disk_order){.incarnation = c->disk.seen[n].beat.incarnation, .by = c->self};
-	c->disk.ordered[n] = round->disk.order.incarnation;
+	round->disk.order = (struct disk_order){.incarnation = c->qdisk.seen[n].beat.incarnation,
+						.by = c->self};
+	c->qdisk.ordered[n] = round->disk.order.incarnation;
 	core_say(c, EVENT_DISK_ORDERED, n, round->disk.order.incarnation);
 }
 
@@ -301,20 +301,20 @@ static bool has_to_end(const struct core *c, uint8_t by)
 {
 	const struct peer *p = &c->peers[by];
 
-	return !c->lease_valid && !mode_is_empty(c) && !(p->heard && p->head.peer[c->self].heard);
+	return !c->lease.valid && !mode_is_empty(c) && !(p->heard && p->head.peer[c->self].heard);
 }
 
 /* The order, which stays on the disk, is void: this node was in a view with its giver since. */
 static bool is_settled(struct core *c, const struct disk_order *order)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 
 	if (d->told != order->incarnation) {
 		d->told = order->incarnation;
 		d->told_at = c->now;
 	}
 	return node_mask_has(own(c)->installed.members, order->by) &&
-	       ha_time_before(d->told_at, c->installed_at);
+	       ha_time_before(d->told_at, c->membership.installed_at);
 }
 
 /* Obeys an order to end by the action of on_quorum_loss; by a reboot if that is too mild. */
@@ -325,12 +325,12 @@ static void poison_obey(struct core *c, const struct disk_order *order)
 	bool settled;
 
 	if (order->incarnation != own(c)->incarnation || order->by >= c->cfg.n_nodes ||
-	    is_self(c, order->by) || c->disk.obeyed == order->incarnation)
+	    is_self(c, order->by) || c->qdisk.obeyed == order->incarnation)
 		return;
 	settled = is_settled(c, order);
 	if (!settled && !has_to_end(c, order->by))
 		return;
-	c->disk.obeyed = order->incarnation;
+	c->qdisk.obeyed = order->incarnation;
 	if (settled)
 		return;
 	if (action < FINAL_SHUTDOWN || action == FINAL_STOP_RESOURCE || action == FINAL_IO_FENCE)
@@ -345,26 +345,26 @@ static void taken(struct core *c, const struct disk_beat *slot)
 {
 	core_say(c, EVENT_DISK_NAME_TAKEN, c->self, slot->incarnation);
 	lose(c, 1);
-	c->disk.state = DISK_STATE_TAKEN;
+	c->qdisk.state = DISK_STATE_TAKEN;
 }
 
 /* Rule B12a: the rows that a former life has left on the disk are replaced, once. */
 static bool replaces_rows(const struct core *c)
 {
-	return !c->disk.replaced && forget_has_caught_up(c);
+	return !c->qdisk.replaced && forget_has_caught_up(c);
 }
 
 /* Rule B12: this half decides alone, and its newest rows are not on the quorum disk yet. */
 static bool owes_rows(const struct core *c)
 {
-	return c->disk.hold_until.us && c->disk.digest != c->stored_digest &&
+	return c->qdisk.hold_until.us && c->qdisk.digest != c->persist.digest &&
 	       own(c)->installed.epoch && !core_majority(c, own(c)->installed.members);
 }
 
 /* The disk does not say yet up to which epoch this node has views. */
 static bool owes_epoch(const struct core *c)
 {
-	return c->disk.hold_until.us && c->disk.epoch <= c->epoch_seen;
+	return c->qdisk.hold_until.us && c->qdisk.epoch <= c->membership.highest_epoch;
 }
 
 /* Rule B10b: who says that it has stopped gives its hold back, and grants no lease any more. */
@@ -372,7 +372,7 @@ static bool is_due(const struct core *c)
 {
 	unsigned int n;
 
-	if (c->disk.stage != DISK_IDLE)
+	if (c->qdisk.stage != DISK_IDLE)
 		return false;
 	node_mask_for_each (n, rivals(c)) {
 		if (c->peers[n].heard && c->peers[n].head.mode == NODE_MODE_STOPPED &&
@@ -384,7 +384,7 @@ static bool is_due(const struct core *c)
 
 static void begin_round(struct core *c)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 	struct disk_beat *b = &d->beat;
 	struct core_action *a = core_act(c, CORE_ACTION_DISK);
 
@@ -413,12 +413,12 @@ static void begin_round(struct core *c)
 	a->disk.rows = d->stage == DISK_CLAIMING;
 	a->disk.state = d->replaces = owes_rows(c) || replaces_rows(c);
 	if (a->disk.state)
-		d->digest_in_flight = c->stored_digest;
+		d->digest_in_flight = c->persist.digest;
 }
 
 static void failed(struct core *c, const char *text)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 
 	if (d->state != DISK_STATE_LOST)
 		core_say_text(
@@ -432,7 +432,7 @@ static void failed(struct core *c, const char *text)
  * counts. */
 static void drop_round(struct core *c)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 
 	d->round = 0;
 	d->digest_in_flight = d->digest = 0;
@@ -445,7 +445,7 @@ static void drop_round(struct core *c)
 /* Rule B3b: from now on this node reads what others write. */
 static void begin_to_read(struct core *c)
 {
-	c->disk.blind_until = ha_time_add(c->now, lease_clear_us(c, hold_length_us(c)));
+	c->qdisk.blind_until = ha_time_add(c->now, lease_clear_us(c, hold_length_us(c)));
 }
 
 /* -ESTALE: what was written is gone, and so may be what others have written. */
@@ -457,19 +457,20 @@ static void round_failed(struct core *c, const struct core_event *event)
 		return;
 	}
 	begin_to_read(c);
-	c->disk.replaced = false;
+	c->qdisk.replaced = false;
 	core_say(c, EVENT_DISK_OLDER, c->self);
 }
 
 /* Rule B3: what is in this node's slot is what it wrote. */
 static bool is_ours(const struct core *c, const struct disk_beat *slot)
 {
-	return slot->incarnation == c->disk.beat.incarnation && slot->number == c->disk.beat.number;
+	return slot->incarnation == c->qdisk.beat.incarnation &&
+	       slot->number == c->qdisk.beat.number;
 }
 
 void disk_done(struct core *c, const struct core_event *event)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 	const struct disk_beat *beats = event->disk.beats;
 
 	if (!d->round || event->disk.round != d->round)
@@ -521,21 +522,21 @@ void disk_rows(struct core *c, const struct core_event *event)
 	restore_merge(c, event->disk_rows.state);
 	if (!own(c)->installed.epoch || rows_newest(c) <= own(c)->promised)
 		return;
-	lease_refused(c, (uint8_t)node_mask_first(c->disk.against), rows_newest(c));
+	lease_refused(c, (uint8_t)node_mask_first(c->qdisk.against), rows_newest(c));
 }
 
 void disk_resume(struct core *c)
 {
-	if (c->disk.round)
+	if (c->qdisk.round)
 		drop_round(c);
-	c->disk.next = c->now;
+	c->qdisk.next = c->now;
 }
 
 /* ---- each step ---- */
 
 static void set_half(struct core *c, node_mask half)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 
 	if (half == d->half)
 		return;
@@ -555,11 +556,11 @@ static bool is_apart(const struct core *c)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, rivals(c) & ~c->disk.fresh) {
+	node_mask_for_each (n, rivals(c) & ~c->qdisk.fresh) {
 		const struct peer *p = &c->peers[n];
 
 		if (p->head.mode != NODE_MODE_STOPPED &&
-		    (node_mask_has(c->disk.apart, n) || (p->heard && p->mismatch)))
+		    (node_mask_has(c->qdisk.apart, n) || (p->heard && p->mismatch)))
 			return true;
 	}
 	return false;
@@ -568,7 +569,7 @@ static bool is_apart(const struct core *c)
 /* Nothing but time stands between this half and a claim. */
 static bool may_claim(const struct core *c)
 {
-	const struct quorum_disk *d = &c->disk;
+	const struct quorum_disk *d = &c->qdisk;
 
 	/* who may not have a view (P7) must not keep others from one */
 	return d->half && forget_knows_all(c, d->half) && d->stage == DISK_IDLE && d->inherited &&
@@ -577,13 +578,13 @@ static bool may_claim(const struct core *c)
 
 static ha_time next_claim(const struct core *c)
 {
-	return ha_time_max(c->disk.blind_until, ha_time_max(all_free_at(c), half_claims_at(c)));
+	return ha_time_max(c->qdisk.blind_until, ha_time_max(all_free_at(c), half_claims_at(c)));
 }
 
 /* The half that does not go first reads again before it claims: the other may have the hold. */
 static void claim_first(struct core *c)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 
 	if (!half_goes_first(c, d->half) && ha_time_before(d->answered, next_claim(c))) {
 		hurry(c);
@@ -596,7 +597,7 @@ static void claim_first(struct core *c)
 
 static void judge_hold(struct core *c)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 
 	if (d->hold_until.us && ha_time_reached(d->hold_until, c->now))
 		lose(c, 0);
@@ -615,7 +616,7 @@ static void judge_hold(struct core *c)
 /* The disk works, as others are told. A round that hangs is noticed before the hold ends (B10). */
 static bool answers(const struct core *c)
 {
-	const struct quorum_disk *d = &c->disk;
+	const struct quorum_disk *d = &c->qdisk;
 
 	return d->state == DISK_STATE_WORKS &&
 	       !(d->round && ha_time_since(c->now, d->sent) >= hold_length_us(c) / 2);
@@ -623,12 +624,13 @@ static bool answers(const struct core *c)
 
 static bool takes_part(const struct core *c)
 {
-	return c->cfg.disk_timeout_us && c->ready && c->disk.state != DISK_STATE_TAKEN;
+	return c->cfg.disk_timeout_us && c->node.incarnation_stored &&
+	       c->qdisk.state != DISK_STATE_TAKEN;
 }
 
 void disk_step(struct core *c)
 {
-	struct quorum_disk *d = &c->disk;
+	struct quorum_disk *d = &c->qdisk;
 
 	if (!takes_part(c))
 		return;
@@ -649,13 +651,13 @@ void disk_step(struct core *c)
 
 void disk_send(struct core *c)
 {
-	if (takes_part(c) && !c->disk.round && ha_time_reached(c->disk.next, c->now))
+	if (takes_part(c) && !c->qdisk.round && ha_time_reached(c->qdisk.next, c->now))
 		begin_round(c);
 }
 
 ha_time disk_deadline(const struct core *c)
 {
-	const struct quorum_disk *d = &c->disk;
+	const struct quorum_disk *d = &c->qdisk;
 	ha_time t = HA_TIME_NEVER;
 
 	if (!takes_part(c))

@@ -24,7 +24,7 @@ static uint64_t priority_us(const struct core *c)
 static void delay(struct core *c, uint8_t target, bool tie)
 {
 	const struct peer_kernel *kernel = &c->peers[target].kernel;
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 	uint64_t own_us = c->cfg.nodes[target].fence_delay_us;
 	uint64_t wait_us = priority_us(c);
 
@@ -55,7 +55,7 @@ static void exhausted(struct core *c, uint8_t target);
 
 static void try_level(struct core *c, uint8_t target)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 
 	/* An unverified level would prove nothing, and might switch off another machine (X16). */
 	while (!fence_is_verified(c, target, job->level)) {
@@ -88,7 +88,7 @@ static void cancel(struct core *c, uint32_t operation, uint8_t target)
 
 static void begin(struct core *c, uint8_t target, enum fence_told told)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 	bool waits = job->rounds && !ha_time_reached(job->due, c->now);
 
 	job->since = c->now;
@@ -115,7 +115,7 @@ static uint64_t retry_wait(const struct core *c, uint32_t rounds)
 /* All levels have failed. It is tried again for ever: time alone never proves it off (X7). */
 static void exhausted(struct core *c, uint8_t target)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 	uint64_t wait_us;
 
 	job->rounds++;
@@ -128,7 +128,7 @@ static void exhausted(struct core *c, uint8_t target)
 
 static void next_try(struct core *c, uint8_t target)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 
 	if (job->tries < c->cfg.fence_retries) {
 		job->tries++;
@@ -152,7 +152,7 @@ static void next_try(struct core *c, uint8_t target)
  */
 static void switch_on(struct core *c, uint8_t target, uint8_t level)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 
 	if (!c->cfg.fence_reboot || c->peers[target].left_incarnation)
 		return; /* who has left in good order may be off for a reason */
@@ -166,7 +166,7 @@ static void switch_on(struct core *c, uint8_t target, uint8_t level)
 
 static void failed(struct core *c, uint8_t target, const char *text)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 
 	job->operation = 0;
 	core_say_text(core_say(c, EVENT_FENCE_FAILED, target, job->level + 1U, job->tries + 1U,
@@ -183,7 +183,7 @@ static void failed(struct core *c, uint8_t target, const char *text)
 
 static void confirmed(struct core *c, uint8_t target, const char *text)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 
 	job->operation = 0;
 	job->rounds = 0;
@@ -192,7 +192,7 @@ static void confirmed(struct core *c, uint8_t target, const char *text)
 			       ha_time_since(c->now, job->started), job->incarnation,
 			       ha_time_since(c->now, job->since)),
 		      text);
-	c->by_person &= ~node_bit(target);
+	c->quorum.admin_confirmed &= ~node_bit(target);
 	fence_is_off(c, target, job->incarnation, job->started);
 	/* Not in maintenance mode, nor after a person's word: somebody may be working in it. */
 	if (!job->cancelled || job->why == CANCEL_HEARD || job->why == CANCEL_GONE)
@@ -201,7 +201,7 @@ static void confirmed(struct core *c, uint8_t target, const char *text)
 
 static void switched_on(struct core *c, uint8_t target, bool ok, const char *text)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 
 	job->on_operation = 0;
 	core_say_text(core_say(c, EVENT_FENCE_ON, target, ok ? SWITCHED_ON : NOT_SWITCHED_ON,
@@ -216,7 +216,7 @@ void execute_done(struct core *c, const struct core_event *event)
 	const char *text = event->fence_done.text;
 
 	for (uint8_t n = 0; operation && n < c->cfg.n_nodes; n++) {
-		struct fence_job *job = &c->fence_jobs[n];
+		struct fence_job *job = &c->fencing.jobs[n];
 
 		if (job->on_operation == operation)
 			switched_on(c, n, ok, text);
@@ -231,7 +231,7 @@ void execute_done(struct core *c, const struct core_event *event)
 
 void execute_set_unverified(struct core *c, uint8_t target, uint8_t levels)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 
 	if (job->state == FENCE_FAILED && (job->unverified & ~levels))
 		job->due = c->now; /* another level can be tried now */
@@ -241,11 +241,11 @@ void execute_set_unverified(struct core *c, uint8_t target, uint8_t levels)
 /* The reason for the order has gone. A result that still comes counts (X3). */
 static void give_up(struct core *c, uint8_t target)
 {
-	struct fence_job *job = &c->fence_jobs[target];
-	enum cancel why = c->peers[target].heard	     ? CANCEL_HEARD
-			  : core_suspended(c)		     ? CANCEL_SUSPENDED
-			  : node_mask_has(c->waived, target) ? CANCEL_PROVEN
-							     : CANCEL_GONE;
+	struct fence_job *job = &c->fencing.jobs[target];
+	enum cancel why = c->peers[target].heard			? CANCEL_HEARD
+			  : core_suspended(c)				? CANCEL_SUSPENDED
+			  : node_mask_has(c->quorum.discounted, target) ? CANCEL_PROVEN
+									: CANCEL_GONE;
 
 	if (job->state == FENCE_RUNNING) {
 		if (job->cancelled)
@@ -263,20 +263,21 @@ static void give_up(struct core *c, uint8_t target)
  * enough. */
 static bool is_done(const struct core *c, uint8_t target)
 {
-	return c->fence_jobs[target].state == FENCE_CONFIRMED &&
-	       c->fence_jobs[target].epoch == own(c)->installed.epoch &&
+	return c->fencing.jobs[target].state == FENCE_CONFIRMED &&
+	       c->fencing.jobs[target].epoch == own(c)->installed.epoch &&
 	       c->peers[target].fenced_incarnation >= waive_newest_known(c, target);
 }
 
 /* Rule X3: who was not scheduled has not read yet what would end the order. */
 static bool is_blind(const struct core *c)
 {
-	return c->gap_end.us && ha_time_since(c->now, c->gap_end) < 2 * c->cfg.interval_us;
+	return c->node.gap_end.us &&
+	       ha_time_since(c->now, c->node.gap_end) < 2 * c->cfg.interval_us;
 }
 
 static void wait_for_news(struct core *c, struct fence_job *job)
 {
-	ha_time until = ha_time_add(c->gap_end, 2 * c->cfg.interval_us);
+	ha_time until = ha_time_add(c->node.gap_end, 2 * c->cfg.interval_us);
 
 	if ((job->state == FENCE_DELAYED || job->state == FENCE_FAILED) && is_blind(c) &&
 	    ha_time_before(job->due, until))
@@ -285,7 +286,7 @@ static void wait_for_news(struct core *c, struct fence_job *job)
 
 static void work(struct core *c, uint8_t target)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 
 	wait_for_news(c, job);
 	if (job->state == FENCE_RUNNING && ha_time_reached(job->deadline, c->now)) {
@@ -308,7 +309,7 @@ static void work(struct core *c, uint8_t target)
  */
 static bool is_sore(const struct core *c, uint8_t target)
 {
-	const struct fence_job *job = &c->fence_jobs[target];
+	const struct fence_job *job = &c->fencing.jobs[target];
 
 	return job->state == FENCE_FAILED && !c->peers[target].heard &&
 	       !ha_time_reached(job->due, c->now);
@@ -316,7 +317,7 @@ static bool is_sore(const struct core *c, uint8_t target)
 
 void execute_order(struct core *c, uint8_t target, enum fence_told told)
 {
-	struct fence_job *job = &c->fence_jobs[target];
+	struct fence_job *job = &c->fencing.jobs[target];
 
 	if (job->on_operation && ha_time_reached(job->on_deadline, c->now)) {
 		cancel(c, job->on_operation, target);
@@ -341,7 +342,7 @@ ha_time execute_deadline(const struct core *c)
 	ha_time t = HA_TIME_NEVER;
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
-		const struct fence_job *job = &c->fence_jobs[n];
+		const struct fence_job *job = &c->fencing.jobs[n];
 
 		if (job->state == FENCE_DELAYED || job->state == FENCE_FAILED)
 			t = ha_time_min(t, job->due);

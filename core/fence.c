@@ -9,7 +9,7 @@
 static bool wanted_any(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->intents[g].wanted == WANTED_ONLINE &&
+		if (c->desired.groups[g].wanted == WANTED_ONLINE &&
 		    copies_complete_in(c, g, own(c)->wanted))
 			return true;
 	return false;
@@ -25,7 +25,7 @@ static bool speaks_for_half(const struct core *c)
 
 	if (!own(c)->wanted || node_mask_first(own(c)->wanted) != c->self ||
 	    !core_tie(c, own(c)->wanted) || core_quorate(c, own(c)->wanted) || !view_agreed(c) ||
-	    (others & ~c->with))
+	    (others & ~c->quorum.synced_peers))
 		return false;
 	node_mask_for_each (n, others) {
 		const struct peer *p = &c->peers[n];
@@ -48,8 +48,8 @@ static uint64_t stop_time_us(const struct core *c, unsigned int n)
 		if (c->peers[n].groups[g].state == GROUP_OFFLINE ||
 		    c->peers[n].groups[g].state == GROUP_STOP_FAILED)
 			continue;
-		for (uint16_t i = 0; i < c->groups[g].n; i++)
-			sum += c->cfg.resources[c->groups[g].first + i].stop_timeout_us;
+		for (uint16_t i = 0; i < c->groups.entries[g].n; i++)
+			sum += c->cfg.resources[c->groups.entries[g].first + i].stop_timeout_us;
 		most = sum > most ? sum : most;
 	}
 	return most;
@@ -68,7 +68,8 @@ ha_time fence_patience(const struct core *c, unsigned int n)
 
 	if (!p->heard)
 		return HA_TIME_ZERO;
-	return ha_time_add(ha_time_max(ha_time_add(since, us), c->installed_at), word_us);
+	return ha_time_add(ha_time_max(ha_time_add(since, us), c->membership.installed_at),
+			   word_us);
 }
 
 /* Rules X3, X3a: `n` has a fence device, and is silent or has had its time outside the view. */
@@ -88,25 +89,25 @@ static uint8_t check_of(const struct core *c, unsigned int by, unsigned int targ
 
 bool fence_is_verified(const struct core *c, unsigned int target, unsigned int level)
 {
-	return level < FENCE_LEVELS_MAX && !(c->fence_jobs[target].unverified & 1U << level);
+	return level < FENCE_LEVELS_MAX && !(c->fencing.jobs[target].unverified & 1U << level);
 }
 
 void fence_reset_verification(struct core *c)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		c->fence_jobs[n].unverified = c->cfg.nodes[n].unverified_levels;
+		c->fencing.jobs[n].unverified = c->cfg.nodes[n].unverified_levels;
 }
 
 static bool has_verified_level(const struct core *c, unsigned int target)
 {
-	return (~c->fence_jobs[target].unverified &
+	return (~c->fencing.jobs[target].unverified &
 		((1U << c->cfg.nodes[target].n_fence_levels) - 1)) != 0;
 }
 
 static bool has_failed(const struct core *c, unsigned int by, unsigned int target)
 {
 	uint8_t state =
-		is_self(c, by) ? c->fence_jobs[target].state : c->peers[by].fences[target].state;
+		is_self(c, by) ? c->fencing.jobs[target].state : c->peers[by].fences[target].state;
 
 	return state == FENCE_FAILED;
 }
@@ -195,14 +196,14 @@ static void order(struct core *c, uint8_t target, uint8_t by, enum fence_why why
 static void decide(struct core *c)
 {
 	/* rule J6: a view that is no majority by the next votes is about to end */
-	bool lasts = !c->cluster.regroups || core_quorate(c, own(c)->installed.members);
+	bool lasts = !c->desired.cluster.regroups || core_quorate(c, own(c)->installed.members);
 	bool may = lasts && !core_suspended(c);
 	unsigned int n;
 
 	if (!core_decides(c))
 		return;
 	node_mask_for_each (n, core_all(c)) {
-		bool needed = may && node_mask_has(c->fence_needed, n) &&
+		bool needed = may && node_mask_has(c->fencing.needed, n) &&
 			      !node_mask_has(own(c)->installed.members, n) && may_be_fenced(c, n);
 
 		order(c, (uint8_t)n, needed ? choose_executor(c, n) : (uint8_t)NODE_NONE,
@@ -240,7 +241,8 @@ static enum fence_told told_here(const struct core *c, unsigned int target, bool
 		return !is_self(c, by) ? FENCE_NOT_TOLD
 		       : tie	       ? FENCE_TOLD_BOTH
 				       : FENCE_TOLD_BY_VIEW;
-	return tie && node_mask_has(core_voters(c) & ~own(c)->wanted & ~c->waived, target)
+	return tie && node_mask_has(core_voters(c) & ~own(c)->wanted & ~c->quorum.discounted,
+				    target)
 		       ? FENCE_TOLD_BY_TIE
 		       : FENCE_NOT_TOLD;
 }
@@ -266,7 +268,7 @@ void fence_checked(struct core *c, const struct core_event *event)
 static void tell_job(struct core *c, uint8_t target)
 {
 	struct fence_row *row = &c->peers[c->self].fences[target];
-	const struct fence_job *job = &c->fence_jobs[target];
+	const struct fence_job *job = &c->fencing.jobs[target];
 
 	if (core_decides(c))
 		return;
@@ -286,9 +288,10 @@ void fence_step(struct core *c)
 		if (!is_self(c, n))
 			execute_order(c, n, told_here(c, n, tie));
 		/* rule X12: confirmed, and by nobody's order */
-		row->state = c->fence_jobs[n].state == FENCE_IDLE && node_mask_has(c->by_person, n)
+		row->state = c->fencing.jobs[n].state == FENCE_IDLE &&
+					     node_mask_has(c->quorum.admin_confirmed, n)
 				     ? (uint8_t)FENCE_CONFIRMED
-				     : c->fence_jobs[n].state;
+				     : c->fencing.jobs[n].state;
 		tell_job(c, n);
 		row->off = is_self(c, n) ? 0 : c->peers[n].fenced_incarnation;
 	}
@@ -302,8 +305,8 @@ static void take_off(struct core *c, uint8_t node, uint8_t target)
 		    row->by_epoch == own(c)->installed.epoch;
 
 	/* others may not know of a life that has wanted the quorum disk since (rule B11) */
-	if ((row->off && row->off >= c->disk.seen[target].held) || ours)
-		fence_is_off(c, target, row->off, ours ? c->installed_at : HA_TIME_ZERO);
+	if ((row->off && row->off >= c->qdisk.seen[target].held) || ours)
+		fence_is_off(c, target, row->off, ours ? c->membership.installed_at : HA_TIME_ZERO);
 }
 
 void fence_heard(struct core *c, uint8_t node, const struct vector *v)
@@ -321,7 +324,7 @@ void fence_heard(struct core *c, uint8_t node, const struct vector *v)
 
 void core_fence_info(const struct core *c, uint8_t target, ha_time now, struct core_fence_info *ret)
 {
-	const struct fence_job *job = &c->fence_jobs[target];
+	const struct fence_job *job = &c->fencing.jobs[target];
 	const struct peer *p = &c->peers[target];
 	uint8_t k = own(c)->installed.coordinator;
 
@@ -332,9 +335,9 @@ void core_fence_info(const struct core *c, uint8_t target, ha_time now, struct c
 		.try_number = job->tries,
 		.rounds = job->rounds,
 		.off = p->fenced_incarnation,
-		.confirmed_by_person = node_mask_has(c->by_person, target),
-		.waived = node_mask_has(c->waived, target),
-		.with = node_mask_has(c->with, target),
+		.confirmed_by_person = node_mask_has(c->quorum.admin_confirmed, target),
+		.waived = node_mask_has(c->quorum.discounted, target),
+		.with = node_mask_has(c->quorum.synced_peers, target),
 	};
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		ret->check_by[n] = check_of(c, n, target);

@@ -11,12 +11,12 @@
 
 static void leave(struct core *c, enum final_action power, const struct final_origin *origin)
 {
-	if (!c->stop_service)
-		c->stop_request = c->node_intents[c->self].request;
-	c->stop_service = true;
-	if (power != FINAL_NONE && c->power == FINAL_NONE) {
-		c->power = (uint8_t)power;
-		c->power_origin = *origin;
+	if (!c->node.stop_latched)
+		c->node.stop_request = c->desired.nodes[c->self].request;
+	c->node.stop_latched = true;
+	if (power != FINAL_NONE && c->node.power_action == FINAL_NONE) {
+		c->node.power_action = (uint8_t)power;
+		c->node.power_origin = *origin;
 	}
 	todo(c, TODO_AGAIN);
 }
@@ -117,7 +117,7 @@ void final_quorum_lost(struct core *c)
 	static const struct final_origin nobody = {UINT16_MAX, UINT16_MAX, UINT16_MAX};
 	enum final_action action = c->cfg.quorum_loss;
 
-	if (!c->lease_valid || own(c)->mode != NODE_MODE_ONLINE || core_suspended(c))
+	if (!c->lease.valid || own(c)->mode != NODE_MODE_ONLINE || core_suspended(c))
 		return;
 	if (action == FINAL_NONE || action == FINAL_CONTINUE || action == FINAL_STOP_GROUP ||
 	    action == FINAL_STOP_RESOURCE)

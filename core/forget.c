@@ -14,7 +14,7 @@ static uint64_t *stamp_word(struct core *c, ha_time stamp, uint64_t *ret_bit)
 	uint64_t hash = hash64_u64(HASH64_INIT, stamp.us);
 
 	*ret_bit = 1ULL << (hash & 63);
-	return &c->stamps[(hash >> 6) % STAMP_WORDS];
+	return &c->heartbeat.sent_stamps[(hash >> 6) % STAMP_WORDS];
 }
 
 /* Notes the stamps sent before the first view: the echo of another one shows a forgotten life. */
@@ -22,7 +22,7 @@ void forget_sends(struct core *c, ha_time stamp)
 {
 	uint64_t bit, *word = stamp_word(c, stamp, &bit);
 
-	if (!c->joined)
+	if (!c->node.has_joined)
 		*word |= bit;
 }
 
@@ -36,8 +36,8 @@ static bool was_sent(struct core *c, ha_time stamp)
 
 static bool is_own_stamp(struct core *c, const struct peer_entry *mine)
 {
-	return ha_time_reached(c->started, mine->stamp) && ha_time_reached(mine->stamp, c->now) &&
-	       was_sent(c, mine->stamp);
+	return ha_time_reached(c->node.started_at, mine->stamp) &&
+	       ha_time_reached(mine->stamp, c->now) && was_sent(c, mine->stamp);
 }
 
 /*
@@ -46,8 +46,8 @@ static bool is_own_stamp(struct core *c, const struct peer_entry *mine)
  */
 static bool is_forgotten_life(struct core *c, const struct peer_entry *mine)
 {
-	bool ours = mine->incarnation >= c->born && mine->incarnation <= own(c)->incarnation &&
-		    is_own_stamp(c, mine);
+	bool ours = mine->incarnation >= c->node.first_incarnation &&
+		    mine->incarnation <= own(c)->incarnation && is_own_stamp(c, mine);
 
 	if (!mine->incarnation || ours)
 		return mine->incarnation && own(c)->blank && mine->age_us == UINT32_MAX;
@@ -56,14 +56,15 @@ static bool is_forgotten_life(struct core *c, const struct peer_entry *mine)
 
 static void assume_grants(struct core *c, uint64_t lease_us)
 {
-	if (lease_us > c->lease_max_us)
-		c->lease_max_us = lease_us;
-	c->lease_lowered = c->now;
+	if (lease_us > c->lease.longest_us)
+		c->lease.longest_us = lease_us;
+	c->lease.shortened_at = c->now;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct peer *p = &c->peers[n];
 
-		p->granted_clear = ha_time_max(
-			p->granted_clear, ha_time_add(c->now, lease_clear_us(c, c->lease_max_us)));
+		p->granted_clear =
+			ha_time_max(p->granted_clear,
+				    ha_time_add(c->now, lease_clear_us(c, c->lease.longest_us)));
 	}
 	todo(c, TODO_PERSIST);
 }
@@ -71,8 +72,8 @@ static void assume_grants(struct core *c, uint64_t lease_us)
 /* What can have been promised and granted is counted at its worst. */
 static void assume_the_worst(struct core *c, uint64_t lease_us)
 {
-	c->epoch_seen += FORGOTTEN_EPOCHS;
-	own(c)->promised = c->epoch_seen;
+	c->membership.highest_epoch += FORGOTTEN_EPOCHS;
+	own(c)->promised = c->membership.highest_epoch;
 	own(c)->accepted.members = 0;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		c->peers[n].excluded = c->peers[n].included = own(c)->promised;
@@ -100,7 +101,7 @@ bool forget_is_stranger(struct core *c, uint8_t node, const struct vector_head *
 static bool may_have_forgotten(const struct core *c)
 {
 	return (own(c)->mode == NODE_MODE_STARTING || own(c)->mode == NODE_MODE_ONLINE) &&
-	       !c->joined && !c->leave;
+	       !c->node.has_joined && !c->node.leave_requested;
 }
 
 static void begin_above(struct core *c, uint64_t incarnation, uint64_t lease_us)
@@ -111,11 +112,11 @@ static void begin_above(struct core *c, uint64_t incarnation, uint64_t lease_us)
 	copies_forget(c);
 	if (incarnation > own(c)->incarnation)
 		own(c)->incarnation = incarnation;
-	if (c->lease_valid)
+	if (c->lease.valid)
 		lease_end(c); /* it was alone until now */
 	assume_the_worst(c, lease_us);
 	mode_restart(c);
-	c->born = own(c)->incarnation;
+	c->node.first_incarnation = own(c)->incarnation;
 }
 
 void forget_heard(struct core *c, const struct vector_head *h)
@@ -126,7 +127,7 @@ void forget_heard(struct core *c, const struct vector_head *h)
 	if ((h->safety_hash != c->cfg.safety_hash && !regroup_has_newer(c, h)) ||
 	    !may_have_forgotten(c))
 		return;
-	if (own(c)->forgetful && h->lease_us > c->lease_max_us)
+	if (own(c)->forgetful && h->lease_us > c->lease.longest_us)
 		assume_grants(c, h->lease_us); /* the disk did not tell how long leases were */
 	if (!is_forgotten_life(c, mine))
 		return;
@@ -146,9 +147,9 @@ void forget_read(struct core *c, const struct disk_beat *slot)
 
 ha_time forget_waits_until(const struct core *c)
 {
-	ha_time until = ha_time_add(c->started, hold_length_us(c));
+	ha_time until = ha_time_add(c->node.started_at, hold_length_us(c));
 
-	return c->cfg.disk_timeout_us && own(c)->blank && !c->disk.answered.us &&
+	return c->cfg.disk_timeout_us && own(c)->blank && !c->qdisk.answered.us &&
 			       !ha_time_reached(until, c->now)
 		       ? until
 		       : HA_TIME_ZERO;
@@ -170,9 +171,9 @@ bool forget_has_caught_up(const struct core *c)
 void forget_step(struct core *c)
 {
 	/* alone it hears nothing of what it has forgotten (rule A4) */
-	c->joined |= own(c)->installed.epoch != 0 && !alone_in_view(c);
+	c->node.has_joined |= own(c)->installed.epoch != 0 && !alone_in_view(c);
 	copies_recall(c);
-	own(c)->blank = own(c)->blank && !c->joined;
+	own(c)->blank = own(c)->blank && !c->node.has_joined;
 	if (!own(c)->forgetful || !forget_has_caught_up(c))
 		return;
 	own(c)->forgetful = false;

@@ -8,7 +8,7 @@
 
 static void say(struct core *c, uint16_t index, uint8_t former, const char *text)
 {
-	uint8_t found = c->resources[index].found;
+	uint8_t found = c->groups.resources[index].found;
 
 	if (former == FOUND_IN_USE)
 		resource_say(c, EVENT_DISK_FREE, index);
@@ -27,7 +27,7 @@ void found_note(struct core *c, const struct core_event *event)
 
 	if (i >= c->cfg.n_resources || found > FOUND_STANDBY)
 		return;
-	r = &c->resources[i];
+	r = &c->groups.resources[i];
 	if (found == FOUND_STANDBY || r->standby) { /* nothing else is told of these (rule G47) */
 		r->standby = found == FOUND_STANDBY;
 		todo(c, TODO_GROUPS);
@@ -46,13 +46,13 @@ void found_note(struct core *c, const struct core_event *event)
 
 uint8_t found_of(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 	uint8_t all = FOUND_NOTHING;
 
 	for (uint16_t i = g->first; !g->run && i < g->first + g->n; i++) {
-		if (c->resources[i].found == FOUND_LOOKING)
+		if (c->groups.resources[i].found == FOUND_LOOKING)
 			return FOUND_LOOKING;
-		if (c->resources[i].found == FOUND_RUNNING)
+		if (c->groups.resources[i].found == FOUND_RUNNING)
 			all = FOUND_RUNNING;
 	}
 	return all;
@@ -60,10 +60,10 @@ uint8_t found_of(const struct core *c, uint16_t group)
 
 bool found_in_use(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
-		if (c->resources[i].found == FOUND_IN_USE)
+		if (c->groups.resources[i].found == FOUND_IN_USE)
 			return true;
 	return false;
 }
@@ -77,7 +77,7 @@ static bool came_too_early(const struct core *c, uint16_t index)
 	const struct core_resource_config *cfg = &c->cfg.resources[index];
 
 	for (uint8_t d = 0; d < cfg->n_deps; d++) {
-		const struct resource *r = &c->resources[cfg->deps[d]];
+		const struct resource *r = &c->groups.resources[cfg->deps[d]];
 
 		if (!c->cfg.resources[cfg->deps[d]].address && r->found != FOUND_RUNNING &&
 		    r->found != FOUND_LOOKING && r->state != RESOURCE_ONLINE &&
@@ -90,16 +90,16 @@ static bool came_too_early(const struct core *c, uint16_t index)
 /* It is known where the group belongs, and this node may act on that by itself. */
 static bool is_decided(const struct core *c, uint16_t group)
 {
-	return own(c)->installed.epoch && c->lease_valid && own(c)->warm &&
+	return own(c)->installed.epoch && c->lease.valid && own(c)->warm &&
 	       own(c)->mode == NODE_MODE_ONLINE && !core_suspended(c) &&
-	       c->intents[group].version.epoch == own(c)->installed.epoch;
+	       c->desired.groups[group].version.epoch == own(c)->installed.epoch;
 }
 
 bool found_astray(const struct core *c, uint16_t index)
 {
-	const struct resource *r = &c->resources[index];
+	const struct resource *r = &c->groups.resources[index];
 	uint16_t group = c->cfg.resources[index].group;
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	uint8_t next;
 
 	if (r->state != RESOURCE_OFFLINE || r->found != FOUND_RUNNING || !is_decided(c, group))
@@ -120,11 +120,11 @@ bool found_astray(const struct core *c, uint16_t index)
 
 bool found_in_the_way(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
-		if (c->resources[i].astray || c->resources[i].found == FOUND_LOOKING ||
-		    found_astray(c, i))
+		if (c->groups.resources[i].astray ||
+		    c->groups.resources[i].found == FOUND_LOOKING || found_astray(c, i))
 			return true;
 	return false;
 }

@@ -23,18 +23,18 @@
 void group_init(struct core *c, const bool *leftovers)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		c->groups[g].state = GROUP_OFFLINE;
-		c->groups[g].since = c->groups[g].goal_since = c->now;
-		c->groups[g].last_owner = c->groups[g].may_run_on = NODE_NONE;
+		c->groups.entries[g].state = GROUP_OFFLINE;
+		c->groups.entries[g].since = c->groups.entries[g].goal_since = c->now;
+		c->groups.entries[g].last_owner = c->groups.entries[g].may_run_on = NODE_NONE;
 	}
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
-		struct group *g = &c->groups[c->cfg.resources[i].group];
+		struct group *g = &c->groups.entries[c->cfg.resources[i].group];
 		bool left = leftovers && leftovers[i];
 
 		if (g->n++ == 0)
 			g->first = i;
-		c->resources[i].state = left ? RESOURCE_UNKNOWN : RESOURCE_OFFLINE;
-		c->resources[i].deadline = HA_TIME_NEVER;
+		c->groups.resources[i].state = left ? RESOURCE_UNKNOWN : RESOURCE_OFFLINE;
+		c->groups.resources[i].deadline = HA_TIME_NEVER;
 		if (left)
 			g->state = GROUP_UNKNOWN;
 	}
@@ -50,13 +50,13 @@ void group_init(struct core *c, const bool *leftovers)
  */
 static bool may_start(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	return own(c)->installed.epoch && own(c)->installed.epoch == own(c)->promised &&
 	       core_settled(c, c->self) && row->version.epoch == own(c)->installed.epoch &&
-	       row->owner == c->self && row->wanted == WANTED_ONLINE && c->lease_valid &&
+	       row->owner == c->self && row->wanted == WANTED_ONLINE && c->lease.valid &&
 	       own(c)->mode == NODE_MODE_ONLINE && c->cfg.nodes[c->self].hosts &&
-	       c->groups[group].failed_attempt != row->attempt && ask_is_free(c, group) &&
+	       c->groups.entries[group].failed_attempt != row->attempt && ask_is_free(c, group) &&
 	       site_may_start(c, group);
 }
 
@@ -66,19 +66,19 @@ static bool may_start(const struct core *c, uint16_t group)
  */
 static bool may_hold(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	bool ours = c->cfg.arbiter ? alone_may_hold(c, group) : row->owner == c->self;
 
-	return c->lease_valid && own(c)->installed.epoch && ours &&
-	       !(c->by_half && own(c)->mode == NODE_MODE_STOPPING) && site_may_run(c, group) &&
-	       c->groups[group].failed_attempt != row->attempt;
+	return c->lease.valid && own(c)->installed.epoch && ours &&
+	       !(c->lease.by_even_split && own(c)->mode == NODE_MODE_STOPPING) &&
+	       site_may_run(c, group) && c->groups.entries[group].failed_attempt != row->attempt;
 }
 
 /* The right to run the group here has ended: others may start it soon. */
 static bool is_over(const struct core *c, uint16_t group)
 {
-	return !c->lease_valid || !site_may_run(c, group);
+	return !c->lease.valid || !site_may_run(c, group);
 }
 
 /* The lease is over: what did not stop is tried again now. */
@@ -86,8 +86,8 @@ static void set_urgent(struct core *c, struct group *g)
 {
 	g->urgent = true;
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
-		if (c->resources[i].state == RESOURCE_STOP_FAILED)
-			c->resources[i].deadline = c->now;
+		if (c->groups.resources[i].state == RESOURCE_STOP_FAILED)
+			c->groups.resources[i].deadline = c->now;
 }
 
 /* Nothing that went wrong before counts. */
@@ -103,10 +103,10 @@ static void begin_anew(struct resource *r)
  * full time: a database that writes for minutes is not to be killed for it. */
 static void overrule(struct core *c, uint16_t group, uint16_t i)
 {
-	struct resource *r = &c->resources[i];
+	struct resource *r = &c->groups.resources[i];
 
 	if ((r->state != RESOURCE_STOPPING && r->state != RESOURCE_STOP_FAILED) || r->restart ||
-	    row_stops(&c->intents[group], (unsigned int)i - c->groups[group].first))
+	    row_stops(&c->desired.groups[group], (unsigned int)i - c->groups.entries[group].first))
 		return;
 	r->overruled = true;
 }
@@ -120,8 +120,8 @@ static bool is_handed_over(const struct core *c, const struct group *g)
 /* After a failure the row still has the cause that brought the group here. */
 static uint8_t stop_cause(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
-	const struct group_intent *row = &c->intents[group];
+	const struct group *g = &c->groups.entries[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	if (row->owner != c->self || g->failed_attempt != row->attempt)
 		return row->cause;
@@ -130,8 +130,8 @@ static uint8_t stop_cause(const struct core *c, uint16_t group)
 
 static void set_goal(struct core *c, uint16_t group, bool run)
 {
-	struct group *g = &c->groups[group];
-	const struct group_intent *row = &c->intents[group];
+	struct group *g = &c->groups.entries[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	g->run = run;
 	g->urgent = g->restarting = false;
@@ -145,10 +145,10 @@ static void set_goal(struct core *c, uint16_t group, bool run)
 	if (run)
 		g->order = row->request;
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
-		c->resources[i].restart = c->resources[i].overruled = false;
+		c->groups.resources[i].restart = c->groups.resources[i].overruled = false;
 		if (!run)
 			continue;
-		begin_anew(&c->resources[i]);
+		begin_anew(&c->groups.resources[i]);
 		overrule(c, group, i);
 	}
 	group_say(c, run ? EVENT_GROUP_STARTING : EVENT_GROUP_STOPPING, group, c->self, g->cause);
@@ -160,8 +160,8 @@ static void set_goal(struct core *c, uint16_t group, bool run)
  */
 static void take_attempt(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
-	const struct group_intent *row = &c->intents[group];
+	struct group *g = &c->groups.entries[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	bool ordered = !request_is(&g->order, &row->request);
 
 	g->order = row->request;
@@ -169,7 +169,7 @@ static void take_attempt(struct core *c, uint16_t group)
 		return;
 	g->tried_attempt = row->attempt;
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
-		struct resource *r = &c->resources[i];
+		struct resource *r = &c->groups.resources[i];
 
 		if (r->state == RESOURCE_STOP_FAILED) {
 			r->stop_tries = 0;
@@ -197,23 +197,23 @@ static void stop_all_but_volumes(struct core *c, const struct group *g)
 		needed[i] |= copies_is_volume(c, i);
 		for (uint8_t d = 0; needed[i] && d < cfg->n_deps; d++)
 			needed[cfg->deps[d]] = true;
-		c->resources[i].stop |= !needed[i];
+		c->groups.resources[i].stop |= !needed[i];
 	}
 }
 
 /* Rule G12: what is to be stopped though its group runs, and with it what depends on it. */
 static void find_stops(struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t k = 0; k < g->n; k++) {
 		uint16_t i = (uint16_t)(g->first + k);
 		const struct core_resource_config *cfg = &c->cfg.resources[i];
-		struct resource *r = &c->resources[i];
+		struct resource *r = &c->groups.resources[i];
 
-		r->stop = r->halted || row_stops(&c->intents[group], k);
+		r->stop = r->halted || row_stops(&c->desired.groups[group], k);
 		for (uint8_t d = 0; d < cfg->n_deps; d++)
-			r->stop |= c->resources[cfg->deps[d]].stop;
+			r->stop |= c->groups.resources[cfg->deps[d]].stop;
 		if (r->stop && r->state == RESOURCE_OFFLINE)
 			r->failures = 0;
 	}
@@ -223,10 +223,10 @@ static void find_stops(struct core *c, uint16_t group)
 
 static void goal_update(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 
 	take_attempt(c, group);
-	if (c->intents[group].wanted != WANTED_ONLINE)
+	if (c->desired.groups[group].wanted != WANTED_ONLINE)
 		g->let_go = HA_TIME_ZERO; /* anybody may take what nobody is to have */
 	find_stops(c, group);
 	if (g->run && !may_hold(c, group)) {
@@ -244,9 +244,9 @@ static void goal_update(struct core *c, uint16_t group)
 /* Gives up on this attempt: everything is stopped, the coordinator places it elsewhere (G6). */
 static void mark_failed(struct core *c, uint16_t group, enum intent_cause cause)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 
-	g->failed_attempt = c->intents[group].attempt;
+	g->failed_attempt = c->desired.groups[group].attempt;
 	g->failed_cause = (uint8_t)cause;
 	g->failed_by = 0;
 	g->halted = false;
@@ -274,9 +274,9 @@ bool group_final(struct core *c, enum final_action action, bool alone,
 		return false;
 	if (action == FINAL_STOP_GROUP && origin->group < c->cfg.n_groups) {
 		mark_failed(c, origin->group, CAUSE_FAILURE);
-		c->groups[origin->group].halted = true;
+		c->groups.entries[origin->group].halted = true;
 	} else if (action == FINAL_STOP_RESOURCE && origin->resource < c->cfg.n_resources) {
-		c->resources[origin->resource].halted = true;
+		c->groups.resources[origin->resource].halted = true;
 		todo(c, TODO_GROUPS | TODO_AGAIN);
 	}
 	return true;
@@ -284,15 +284,15 @@ bool group_final(struct core *c, enum final_action action, bool alone,
 
 void group_restart(struct core *c, uint16_t group, uint16_t resource)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
 		const struct core_resource_config *cfg = &c->cfg.resources[i];
-		struct resource *r = &c->resources[i];
+		struct resource *r = &c->groups.resources[i];
 
 		r->restart = resource == UINT16_MAX || i == resource;
 		for (uint8_t d = 0; d < cfg->n_deps; d++)
-			r->restart |= c->resources[cfg->deps[d]].restart;
+			r->restart |= c->groups.resources[cfg->deps[d]].restart;
 		if (r->restart && !r->stop)
 			begin_anew(r); /* it is the next start that counts */
 	}
@@ -303,10 +303,10 @@ void group_restart(struct core *c, uint16_t group, uint16_t resource)
 
 bool group_busy(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
-		if (c->resources[i].operation)
+		if (c->groups.resources[i].operation)
 			return true;
 	return false;
 }
@@ -314,11 +314,11 @@ bool group_busy(const struct core *c, uint16_t group)
 /* The cause of the group's failure has gone (rule G24): it may start here again. */
 static void forget_failure(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 
 	g->failed_attempt = 0;
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
-		struct resource *r = &c->resources[i];
+		struct resource *r = &c->groups.resources[i];
 
 		if (r->state != RESOURCE_START_FAILED)
 			continue;
@@ -330,7 +330,7 @@ static void forget_failure(struct core *c, uint16_t group)
 /* The worst of what the daemon has found and of what the core knows itself (G30, E21, A24). */
 static uint8_t obstacle_of(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	if (found_in_use(c, group))
 		return OBSTACLE_IN_USE;
@@ -348,13 +348,15 @@ void group_obstacle(struct core *c, const struct core_event *event)
 
 	if (group >= c->cfg.n_groups || obstacle >= OBSTACLE_COUNT_)
 		return;
-	uint8_t what = !clear ? obstacle : unreached_us ? OBSTACLE_LINK : c->groups[group].obstacle;
+	uint8_t what = !clear	      ? obstacle
+		       : unreached_us ? OBSTACLE_LINK
+				      : c->groups.entries[group].obstacle;
 	core_say_text(group_say(c, clear ? EVENT_GROUP_CLEAR : EVENT_GROUP_OBSTACLE, group, c->self,
 				what, unreached_us),
 		      event->obstacle.text);
 	if (clear && what == OBSTACLE_NONE)
 		forget_failure(c, group);
-	c->groups[group].obstacle = obstacle;
+	c->groups.entries[group].obstacle = obstacle;
 	c->peers[c->self].groups[group].obstacle = obstacle_of(c, group);
 	todo(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 }
@@ -363,7 +365,7 @@ void group_obstacle(struct core *c, const struct core_event *event)
 
 static void begin_operation(struct core *c, uint16_t index, uint8_t state, uint64_t limit_us)
 {
-	struct resource *r = &c->resources[index];
+	struct resource *r = &c->groups.resources[index];
 
 	r->goes_on = state == RESOURCE_STARTING && r->found == FOUND_RUNNING;
 	r->state = state;
@@ -377,10 +379,10 @@ static void begin_operation(struct core *c, uint16_t index, uint8_t state, uint6
 
 static void order_driver(struct core *c, enum core_action_type type, uint16_t index)
 {
-	const struct group *g = &c->groups[c->cfg.resources[index].group];
+	const struct group *g = &c->groups.entries[c->cfg.resources[index].group];
 	struct core_action *a = core_act(c, type);
 
-	a->resource.operation = c->resources[index].operation;
+	a->resource.operation = c->groups.resources[index].operation;
 	a->resource.resource = index;
 	a->resource.cause = g->restarting ? (uint8_t)CAUSE_RESTART : g->cause;
 	/* of what was stopped alone, nobody knows who has it now */
@@ -392,7 +394,7 @@ static void order_driver(struct core *c, enum core_action_type type, uint16_t in
 
 static void resource_start(struct core *c, uint16_t index)
 {
-	c->resources[index].passed = c->resources[index].overruled = false;
+	c->groups.resources[index].passed = c->groups.resources[index].overruled = false;
 	begin_operation(c, index, RESOURCE_STARTING, c->cfg.resources[index].start_timeout_us);
 	order_driver(c, CORE_ACTION_RESOURCE_START, index);
 	resource_say(c, EVENT_RESOURCE_STARTING, index);
@@ -400,7 +402,7 @@ static void resource_start(struct core *c, uint16_t index)
 
 static void resource_stop(struct core *c, uint16_t index)
 {
-	c->resources[index].passed = false;
+	c->groups.resources[index].passed = false;
 	begin_operation(c, index, RESOURCE_STOPPING, c->cfg.resources[index].stop_timeout_us);
 	order_driver(c, CORE_ACTION_RESOURCE_STOP, index);
 	resource_say(c, EVENT_RESOURCE_STOPPING, index);
@@ -409,7 +411,7 @@ static void resource_stop(struct core *c, uint16_t index)
 /* Ends the operation in progress; its answer, or the grace period, goes on from there. */
 static void resource_kill(struct core *c, uint16_t index)
 {
-	struct resource *r = &c->resources[index];
+	struct resource *r = &c->groups.resources[index];
 
 	if (r->killed)
 		return;
@@ -430,7 +432,7 @@ static void say_retry(struct core *c, uint16_t index, uint8_t try, uint8_t retri
 
 static void start_ended(struct core *c, uint16_t index, bool ok, const char *text)
 {
-	struct resource *r = &c->resources[index];
+	struct resource *r = &c->groups.resources[index];
 	const struct core_resource_config *cfg = &c->cfg.resources[index];
 
 	core_say_text(
@@ -441,14 +443,14 @@ static void start_ended(struct core *c, uint16_t index, bool ok, const char *tex
 		return;
 	if (r->failures < UINT8_MAX)
 		r->failures++;
-	if (c->groups[cfg->group].run && !r->stop && r->failures <= cfg->start_retries)
+	if (c->groups.entries[cfg->group].run && !r->stop && r->failures <= cfg->start_retries)
 		say_retry(c, index, r->failures, cfg->start_retries, false);
 }
 
 /* Nothing but this node's failed stop keeps the group from starting on another node. */
 static bool blocks_takeover(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	uint16_t other;
 
 	return row->wanted == WANTED_ONLINE && row->owner == NODE_NONE &&
@@ -462,9 +464,9 @@ static bool blocks_takeover(const struct core *c, uint16_t group)
  */
 static void reset_if_blocking(struct core *c, const struct final_origin *origin)
 {
-	struct resource *r = &c->resources[origin->resource];
+	struct resource *r = &c->groups.resources[origin->resource];
 	uint8_t retries = c->cfg.resources[origin->resource].stop_retries;
-	uint8_t attempt = c->intents[origin->group].attempt;
+	uint8_t attempt = c->desired.groups[origin->group].attempt;
 	bool had_time =
 		r->stop_tries > retries || ha_time_since(c->now, r->started) >= STOP_RETRY_US;
 
@@ -478,10 +480,10 @@ static void reset_if_blocking(struct core *c, const struct final_origin *origin)
 /* Rule G15: again at once, then the final action, then from time to time. */
 static void stop_failed(struct core *c, uint16_t index)
 {
-	struct resource *r = &c->resources[index];
+	struct resource *r = &c->groups.resources[index];
 	const struct core_resource_config *cfg = &c->cfg.resources[index];
 	const struct final_origin origin = {cfg->group, index, UINT16_MAX};
-	uint8_t attempt = c->intents[cfg->group].attempt;
+	uint8_t attempt = c->desired.groups[cfg->group].attempt;
 
 	if (r->overruled) { /* it is started now, or else stopped again by drive_up() */
 		r->deadline = ha_time_add(c->now, STOP_RETRY_US);
@@ -506,7 +508,7 @@ static void stop_failed(struct core *c, uint16_t index)
 
 static void stop_ended(struct core *c, uint16_t index, bool ok, const char *text)
 {
-	struct resource *r = &c->resources[index];
+	struct resource *r = &c->groups.resources[index];
 
 	core_say_text(
 		resource_say(c, ok ? EVENT_RESOURCE_OFFLINE : EVENT_RESOURCE_STOP_FAILED, index),
@@ -524,7 +526,7 @@ static void stop_ended(struct core *c, uint16_t index, bool ok, const char *text
 static void operation_ended(struct core *c, uint16_t index, enum resource_result result,
 			    const char *text)
 {
-	struct resource *r = &c->resources[index];
+	struct resource *r = &c->groups.resources[index];
 	bool ok = result == RESOURCE_RESULT_OK;
 
 	r->deadline = HA_TIME_NEVER;
@@ -542,7 +544,7 @@ void resource_done(struct core *c, const struct core_event *event)
 	if (!event->resource_done.operation)
 		return;
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++)
-		if (c->resources[i].operation == event->resource_done.operation) {
+		if (c->groups.resources[i].operation == event->resource_done.operation) {
 			operation_ended(c, i, event->resource_done.result,
 					event->resource_done.text);
 			return;
@@ -557,7 +559,7 @@ void resource_done(struct core *c, const struct core_event *event)
 static bool may_restart(struct core *c, uint16_t index)
 {
 	const struct core_resource_config *cfg = &c->cfg.resources[index];
-	struct resource *r = &c->resources[index];
+	struct resource *r = &c->groups.resources[index];
 
 	if (c->cfg.failure_expiry_us &&
 	    ha_time_since(c->now, r->started) >= c->cfg.failure_expiry_us)
@@ -570,9 +572,9 @@ void resource_lost(struct core *c, const struct core_event *event)
 	uint16_t i = event->resource_lost.resource;
 	struct resource *r;
 
-	if (i >= c->cfg.n_resources || c->resources[i].state != RESOURCE_ONLINE)
+	if (i >= c->cfg.n_resources || c->groups.resources[i].state != RESOURCE_ONLINE)
 		return;
-	r = &c->resources[i];
+	r = &c->groups.resources[i];
 	core_say_text(resource_say(c, EVENT_RESOURCE_LOST, i), event->resource_lost.text);
 	r->state = RESOURCE_START_FAILED;
 	if (may_restart(c, i))
@@ -586,10 +588,10 @@ void resource_lost(struct core *c, const struct core_event *event)
 
 void resource_expire(struct core *c)
 {
-	if (!ha_time_reached(c->groups_deadline, c->now))
+	if (!ha_time_reached(c->groups.deadline, c->now))
 		return;
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
-		struct resource *r = &c->resources[i];
+		struct resource *r = &c->groups.resources[i];
 
 		if (!r->operation || !ha_time_reached(r->deadline, c->now))
 			continue;
@@ -620,7 +622,7 @@ static bool dependents_offline(const struct core *c, const struct group *g, uint
 		const struct core_resource_config *cfg = &c->cfg.resources[i];
 
 		for (uint8_t d = 0; d < cfg->n_deps; d++)
-			if (cfg->deps[d] == index && !out_of_the_way(g, &c->resources[i]))
+			if (cfg->deps[d] == index && !out_of_the_way(g, &c->groups.resources[i]))
 				return false;
 	}
 	return true;
@@ -634,7 +636,7 @@ static bool needs_stop(const struct resource *r)
 
 static void drive_down_one(struct core *c, const struct group *g, uint16_t i)
 {
-	struct resource *r = &c->resources[i];
+	struct resource *r = &c->groups.resources[i];
 	bool address = c->cfg.resources[i].address;
 
 	if (r->state == RESOURCE_STARTING && !address) {
@@ -652,7 +654,7 @@ static void drive_down_one(struct core *c, const struct group *g, uint16_t i)
 /* What depends on others stops before them (G7). */
 static void drive_down(struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
 		drive_down_one(c, g, i);
@@ -663,7 +665,7 @@ static void drive_down(struct core *c, uint16_t group)
 static void drive_addresses(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
-		const struct group *g = &c->groups[c->cfg.resources[i].group];
+		const struct group *g = &c->groups.entries[c->cfg.resources[i].group];
 
 		if (c->cfg.resources[i].address && !g->run && g->urgent)
 			drive_down_one(c, g, i);
@@ -673,14 +675,14 @@ static void drive_addresses(struct core *c)
 /* Stops what was found running and must not (G22), dependents first. It is no urgent stop. */
 static void drive_astray(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;) {
 		if (!found_astray(c, i) || !dependents_offline(c, g, i))
 			continue;
 		g->urgent = false;
 		g->astray |= g->state == GROUP_OFFLINE;
-		c->resources[i].astray = true;
+		c->groups.resources[i].astray = true;
 		resource_stop(c, i);
 	}
 }
@@ -689,7 +691,7 @@ static void drive_astray(struct core *c, uint16_t group)
 
 static bool out_of_retries(const struct core *c, uint16_t i)
 {
-	const struct resource *r = &c->resources[i];
+	const struct resource *r = &c->groups.resources[i];
 
 	return r->state == RESOURCE_START_FAILED && !r->stop && !r->passed &&
 	       r->failures > c->cfg.resources[i].start_retries;
@@ -726,13 +728,13 @@ static void give_up(struct core *c, uint16_t group, uint16_t i)
 {
 	const struct core_resource_config *cfg = &c->cfg.resources[i];
 	const struct final_origin origin = {group, i, UINT16_MAX};
-	struct resource *r = &c->resources[i];
+	struct resource *r = &c->groups.resources[i];
 
 	if (r->start_final != FINAL_TAKEN && may_fail_over(c, group, i)) {
 		group_fail(c, group, i, CAUSE_FAILURE);
 		return;
 	}
-	c->stalled = true;
+	c->groups.start_failed = true;
 	if (r->start_final != FINAL_OPEN)
 		return;
 	bool taken = group_final(c, cfg->start_final, cfg->final_alone, &origin);
@@ -750,7 +752,7 @@ static bool has_failed(const struct resource *r)
 static bool any_failed(const struct core *c, const struct group *g)
 {
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
-		if (has_failed(&c->resources[i]))
+		if (has_failed(&c->groups.resources[i]))
 			return true;
 	return false;
 }
@@ -758,13 +760,13 @@ static bool any_failed(const struct core *c, const struct group *g)
 /* False: the group does not go on, or is not to run here any more. */
 static bool survive_failures(struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 	bool going_on = true;
 
 	if (core_suspended(c))
 		return !any_failed(c, g);
 	for (uint16_t i = g->first; g->run && i < g->first + g->n; i++) {
-		const struct resource *r = &c->resources[i];
+		const struct resource *r = &c->groups.resources[i];
 
 		if (r->state == RESOURCE_STOP_FAILED && !r->stop && !r->overruled) {
 			group_fail(c, group, i, CAUSE_FAILURE);
@@ -781,7 +783,7 @@ static bool survive_failures(struct core *c, uint16_t group)
 /* The resource runs, or counts as if it did: what depends on it may run. */
 static bool resource_serves(const struct core *c, uint16_t index)
 {
-	const struct resource *r = &c->resources[index];
+	const struct resource *r = &c->groups.resources[index];
 
 	return r->state == RESOURCE_ONLINE || (r->state == RESOURCE_START_FAILED && r->passed);
 }
@@ -806,7 +808,8 @@ static void restart_in_place(struct core *c, const struct group *g, uint16_t ind
 		for (uint8_t d = 0; d < c->cfg.resources[i].n_deps; d++)
 			concerned[i] |= concerned[c->cfg.resources[i].deps[d]];
 	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > index;)
-		if (concerned[i] && needs_stop(&c->resources[i]) && dependents_offline(c, g, i))
+		if (concerned[i] && needs_stop(&c->groups.resources[i]) &&
+		    dependents_offline(c, g, i))
 			resource_stop(c, i);
 }
 
@@ -816,11 +819,11 @@ static void restart_in_place(struct core *c, const struct group *g, uint16_t ind
  */
 static void stop_for_restart(struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 	bool stopped = true;
 
 	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;) {
-		const struct resource *r = &c->resources[i];
+		const struct resource *r = &c->groups.resources[i];
 
 		if (!r->restart)
 			continue;
@@ -829,16 +832,16 @@ static void stop_for_restart(struct core *c, uint16_t group)
 		stopped &= r->state == RESOURCE_OFFLINE;
 	}
 	for (uint16_t i = g->first; stopped && i < g->first + g->n; i++)
-		c->resources[i].restart = false;
+		c->groups.resources[i].restart = false;
 }
 
 /* The group is to run: starts each resource whose dependencies serve (G7). */
 static void drive_up(struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = (uint16_t)(g->first + g->n); i-- > g->first;)
-		if (c->resources[i].stop)
+		if (c->groups.resources[i].stop)
 			drive_down_one(c, g, i);
 	if (g->storage.access) /* a restart would fail the I/O that waits for a path (rule E21) */
 		return;
@@ -847,7 +850,7 @@ static void drive_up(struct core *c, uint16_t group)
 	if (g->restarting)
 		stop_for_restart(c, group);
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
-		struct resource *r = &c->resources[i];
+		struct resource *r = &c->groups.resources[i];
 
 		if (r->stop)
 			continue;
@@ -869,13 +872,13 @@ static void drive_up(struct core *c, uint16_t group)
 /* A restart in place is over when the group is back, or has got as far as it can. */
 static void end_restart(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 
 	if (!g->restarting || group_busy(c, group) || g->storage.access)
 		return;
 	g->restarting = false;
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
-		c->resources[i].restart = false;
+		c->groups.resources[i].restart = false;
 	todo(c, TODO_AGAIN);
 }
 
@@ -884,7 +887,7 @@ static uint8_t group_state(const struct core *c, const struct group *g)
 	bool unknown = false, stop_failed = false, offline = true, online = true;
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
-		const struct resource *r = &c->resources[i];
+		const struct resource *r = &c->groups.resources[i];
 		uint8_t s = r->state;
 
 		unknown |= s == RESOURCE_UNKNOWN;
@@ -903,7 +906,7 @@ static uint8_t group_state(const struct core *c, const struct group *g)
 
 static void update_state(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 	uint8_t state = group_state(c, g);
 	/* a resource that was lost starts again without a new goal */
 	ha_time began =
@@ -948,43 +951,44 @@ static void publish(struct core *c)
 		if (found != told->groups[i].found || obstacle_of(c, i) != told->groups[i].obstacle)
 			todo(c, TODO_PLACE | TODO_AGAIN);
 		told->groups[i] = (struct group_actual){
-			.since = c->groups[i].since,
-			.state = c->groups[i].state,
-			.failed_attempt = c->groups[i].failed_attempt,
-			.by_monitor = c->groups[i].failed_cause == CAUSE_MONITOR,
-			.halted = c->groups[i].halted,
+			.since = c->groups.entries[i].since,
+			.state = c->groups.entries[i].state,
+			.failed_attempt = c->groups.entries[i].failed_attempt,
+			.by_monitor = c->groups.entries[i].failed_cause == CAUSE_MONITOR,
+			.halted = c->groups.entries[i].halted,
 			.obstacle = obstacle_of(c, i),
 			.found = found,
 		};
 	}
-	c->found = false;
+	c->groups.has_unmanaged = false;
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++)
-		c->found |= told->groups[i].found == FOUND_RUNNING;
-	c->groups_deadline = HA_TIME_NEVER;
+		c->groups.has_unmanaged |= told->groups[i].found == FOUND_RUNNING;
+	c->groups.deadline = HA_TIME_NEVER;
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		told->resources[i] = (struct resource_actual){
 			.state = (uint8_t)core_resource_state(c, i, c->self),
-			.failures = c->resources[i].failures,
+			.failures = c->groups.resources[i].failures,
 		};
-		c->groups_deadline = ha_time_min(c->groups_deadline, due(c, &c->resources[i]));
+		c->groups.deadline =
+			ha_time_min(c->groups.deadline, due(c, &c->groups.resources[i]));
 	}
 	told->head.actual_digest = actual_digest(c, told);
 }
 
 void group_step(struct core *c)
 {
-	if (!todo_is(c, TODO_GROUPS) && !ha_time_reached(c->groups_deadline, c->now))
+	if (!todo_is(c, TODO_GROUPS) && !ha_time_reached(c->groups.deadline, c->now))
 		return;
 	todo_done(c, TODO_GROUPS);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		goal_update(c, g);
-	c->stalled = false;
+	c->groups.start_failed = false;
 	drive_addresses(c);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		drive_astray(c, g);
-		if (c->groups[g].run)
+		if (c->groups.entries[g].run)
 			drive_up(c, g);
-		if (!c->groups[g].run)
+		if (!c->groups.entries[g].run)
 			drive_down(c, g);
 		update_state(c, g);
 		end_restart(c, g);

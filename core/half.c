@@ -16,9 +16,9 @@ static bool could_serve(const struct core *c, uint16_t group, unsigned int node)
 /* A disk that failed just now may work again before the hold ends. */
 static node_mask who_writes(const struct core *c)
 {
-	bool here = c->disk.state == DISK_STATE_WORKS || c->disk.hold_until.us;
+	bool here = c->qdisk.state == DISK_STATE_WORKS || c->qdisk.hold_until.us;
 
-	return c->disk.fresh | (here ? node_bit(c->self) : 0);
+	return c->qdisk.fresh | (here ? node_bit(c->self) : 0);
 }
 
 bool half_could_serve(const struct core *c, node_mask nodes)
@@ -27,7 +27,7 @@ bool half_could_serve(const struct core *c, node_mask nodes)
 	unsigned int n;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		if (c->intents[g].wanted != WANTED_ONLINE)
+		if (c->desired.groups[g].wanted != WANTED_ONLINE)
 			continue;
 		node_mask_for_each (n, nodes) {
 			if (place_listed(c, g, n) && could_serve(c, g, n))
@@ -61,12 +61,13 @@ bool half_goes_first(const struct core *c, node_mask half)
 	int more = 0;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		const struct group_intent *row = &c->intents[g];
+		const struct group_intent *row = &c->desired.groups[g];
 
 		if (row->wanted == WANTED_ONLINE && row->owner < c->cfg.n_nodes)
 			more += node_mask_has(half, row->owner) ? 1 : -1;
 	}
-	return more > 0 || (more == 0 && node_mask_has(half, node_mask_first(c->all)));
+	return more > 0 ||
+	       (more == 0 && node_mask_has(half, node_mask_first(c->membership.configured)));
 }
 
 /* ---- who is late ---- */
@@ -106,7 +107,7 @@ static node_mask in_time(const struct core *c, bool first)
 /* What runs here would be stopped if the lease ended. */
 static bool has_to_go_on(const struct core *c)
 {
-	return c->lease_valid && !mode_holds_nothing(c);
+	return c->lease.valid && !mode_holds_nothing(c);
 }
 
 static node_mask find(const struct core *c)
@@ -138,28 +139,29 @@ node_mask half_find(const struct core *c)
 {
 	node_mask half = find(c);
 
-	return half == c->disk.half || is_whole(c, half) ? half : 0;
+	return half == c->qdisk.half || is_whole(c, half) ? half : 0;
 }
 
 /* ---- when it claims ---- */
 
 ha_time half_listened_at(const struct core *c)
 {
-	return ha_time_add(c->listens_since, own(c)->timeout_us);
+	return ha_time_add(c->membership.active_since, own(c)->timeout_us);
 }
 
 /* Two that outbid each other wait ever longer, but for the one that goes first. */
 static uint64_t yield_us(const struct core *c, bool first)
 {
-	uint64_t rank = c->self - node_mask_first(c->all) + (first ? 0U : c->cfg.n_nodes);
-	uint64_t us = c->disk.yields * rank * 2 * c->disk.took_us, most = c->cfg.disk_timeout_us;
+	uint64_t rank =
+		c->self - node_mask_first(c->membership.configured) + (first ? 0U : c->cfg.n_nodes);
+	uint64_t us = c->qdisk.yields * rank * 2 * c->qdisk.took_us, most = c->cfg.disk_timeout_us;
 
 	return us < most ? us : most;
 }
 
 ha_time half_claims_at(const struct core *c)
 {
-	const struct quorum_disk *d = &c->disk;
+	const struct quorum_disk *d = &c->qdisk;
 	bool first = half_goes_first(c, d->half);
 	uint64_t wait_us = first || !core_half(c, own(c)->wanted) ? 0 : 2 * c->cfg.interval_us;
 

@@ -9,7 +9,7 @@
 
 uint64_t hold_length_us(const struct core *c)
 {
-	return c->cfg.disk_timeout_us * c->ratio;
+	return c->cfg.disk_timeout_us * c->ratio.applied;
 }
 
 uint64_t hold_interval_us(const struct core *c)
@@ -19,24 +19,25 @@ uint64_t hold_interval_us(const struct core *c)
 
 bool hold_lasts(const struct core *c, node_mask outside)
 {
-	return !(outside & ~c->disk.against) && ha_time_before(c->now, c->disk.hold_until);
+	return !(outside & ~c->qdisk.against) && ha_time_before(c->now, c->qdisk.hold_until);
 }
 
 bool hold_is_steady(const struct core *c, node_mask outside)
 {
 	return hold_lasts(c, outside) &&
-	       ha_time_since(c->disk.hold_until, c->now) > c->disk.beat.hold_us / 2;
+	       ha_time_since(c->qdisk.hold_until, c->now) > c->qdisk.beat.hold_us / 2;
 }
 
 bool hold_outlives_halves(const struct core *c)
 {
-	return c->cfg.disk_timeout_us && c->cluster.regroups && !c->cluster.fences &&
-	       c->lease_valid && ha_time_before(c->quorum_until, c->lease_until);
+	return c->cfg.disk_timeout_us && c->desired.cluster.regroups &&
+	       !c->desired.cluster.fences && c->lease.valid &&
+	       ha_time_before(c->lease.quorum_until, c->lease.until);
 }
 
 bool hold_is_given_back(const struct core *c)
 {
-	const struct quorum_disk *d = &c->disk;
+	const struct quorum_disk *d = &c->qdisk;
 
 	/* and that is written, too: nothing is under way, or due */
 	return d->state != DISK_STATE_WORKS ||

@@ -9,40 +9,40 @@
 static ha_time held_until(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->cfg.groups[g].site && c->groups[g].state != GROUP_OFFLINE)
-			return ha_time_min(c->lease_until, site_until(c));
-	return c->lease_until;
+		if (c->cfg.groups[g].site && c->groups.entries[g].state != GROUP_OFFLINE)
+			return ha_time_min(c->lease.until, site_until(c));
+	return c->lease.until;
 }
 
 void core_self_info(const struct core *c, ha_time now, struct core_self_info *ret)
 {
-	ha_time warm_at = ha_time_add(c->started, core_startup_wait_us(c));
+	ha_time warm_at = ha_time_add(c->node.started_at, core_startup_wait_us(c));
 
 	*ret = (struct core_self_info){
 		.incarnation = own(c)->incarnation,
 		.mode = own(c)->mode,
 		.view = own(c)->installed,
-		.lease_until = c->lease_until,
-		.held_until = c->lease_valid ? held_until(c) : HA_TIME_ZERO,
+		.lease_until = c->lease.until,
+		.held_until = c->lease.valid ? held_until(c) : HA_TIME_ZERO,
 		.lease_valid =
-			c->lease_valid && (core_sleeps(c) || ha_time_before(now, c->lease_until)),
+			c->lease.valid && (core_sleeps(c) || ha_time_before(now, c->lease.until)),
 		.quorate = own(c)->installed.epoch != 0,
 		.warm = own(c)->warm,
 		.store_failed = own(c)->store_failed,
 		.told_off =
 			(own(c)->mode == NODE_MODE_STOPPING || own(c)->mode == NODE_MODE_STOPPED) &&
-			!c->leave && c->power == FINAL_NONE,
+			!c->node.leave_requested && c->node.power_action == FINAL_NONE,
 		.wanted = own(c)->wanted,
-		.votes_total = c->votes_total,
+		.votes_total = c->quorum.votes_total,
 		.votes_view = core_votes(c, own(c)->installed.members),
-		.lease_by_half = c->by_half,
+		.lease_by_half = c->lease.by_even_split,
 		.holds_nothing = mode_holds_nothing(c),
 		.tie = own(c)->installed.epoch && core_tie(c, own(c)->wanted) &&
 		       !core_quorate(c, own(c)->wanted),
 		.forgetful = forget_who(c),
 		.alone = alone_in_view(c),
 		.awaits_peer = alone_awaits_peer(c),
-		.arbiter_asked = c->arbiter_asked,
+		.arbiter_asked = c->arbiter.last_ping_at,
 		.startup_left_us = own(c)->warm ? 0 : ha_time_since(warm_at, now),
 	};
 }
@@ -52,7 +52,7 @@ void core_cluster_info(const struct core *c, ha_time now, struct core_cluster_in
 	const struct cluster_intent *newest = regroup_agreed(c);
 
 	*ret = (struct core_cluster_info){
-		.intent = c->cluster,
+		.intent = c->desired.cluster,
 		.ratio_left_us = ratio_left_us(c, now),
 		.timeout_us = own(c)->timeout_us,
 		.lease_us = own(c)->lease_us,
@@ -63,7 +63,7 @@ void core_cluster_info(const struct core *c, ha_time now, struct core_cluster_in
 
 void core_disk_info(const struct core *c, ha_time now, struct core_disk_info *ret)
 {
-	const struct quorum_disk *d = &c->disk;
+	const struct quorum_disk *d = &c->qdisk;
 
 	*ret = (struct core_disk_info){
 		.state = c->cfg.disk_timeout_us && d->state == DISK_STATE_NONE ? DISK_STATE_STARTING
@@ -109,7 +109,7 @@ static enum peer_state peer_state(const struct core *c, uint8_t node)
 /* The row of the node is an order that it has not heard yet: later it has obeyed, or will not. */
 static bool is_ordered(const struct core *c, uint8_t node, uint8_t wanted)
 {
-	const struct node_intent *row = &c->node_intents[node];
+	const struct node_intent *row = &c->desired.nodes[node];
 	const struct peer *p = &c->peers[node];
 
 	return !is_self(c, node) && p->heard && p->head.intent_digest != own(c)->intent_digest &&
@@ -121,7 +121,7 @@ static bool is_ordered(const struct core *c, uint8_t node, uint8_t wanted)
  * wrong. */
 static bool is_joining(const struct core *c, uint8_t node, uint8_t state, ha_time now)
 {
-	ha_time since = is_self(c, node) ? c->wanted_since : c->peers[node].life_since;
+	ha_time since = is_self(c, node) ? c->membership.proposed_since : c->peers[node].life_since;
 
 	return (state == PEER_HEARD || state == PEER_ISOLATED) && core_quorate(c, own(c)->wanted) &&
 	       ha_time_since(now, since) < c->cfg.request_timeout_us;
@@ -170,7 +170,7 @@ void core_peer_info(const struct core *c, uint8_t node, ha_time now, struct core
 		.we_grant = lease_grants(c, node),
 		.permit = place_has_permit(c, node),
 		.installed = h->installed,
-		.order = c->node_intents[node].request,
+		.order = c->desired.nodes[node].request,
 		.hears = hears,
 		.connectivity = connectivity_of(c, node),
 		.lacks_lease = connectivity_lacks_lease(c, node),
@@ -183,11 +183,11 @@ void core_peer_info(const struct core *c, uint8_t node, ha_time now, struct core
 
 bool core_resource_must_stop(const struct core *c, uint16_t resource)
 {
-	const struct resource *r = &c->resources[resource];
+	const struct resource *r = &c->groups.resources[resource];
 
 	if (r->state == RESOURCE_OFFLINE)
 		return false;
-	return !c->groups[c->cfg.resources[resource].group].run || r->stop || r->restart ||
+	return !c->groups.entries[c->cfg.resources[resource].group].run || r->stop || r->restart ||
 	       r->state == RESOURCE_STOPPING || r->state == RESOURCE_STOP_FAILED ||
 	       (r->state == RESOURCE_START_FAILED && !r->passed);
 }
@@ -252,7 +252,7 @@ static uint8_t best_holder(const struct core *c, uint16_t group)
 /* Why it is wanted and not placed; whom it waits for. */
 static void group_block_info(const struct core *c, uint16_t group, struct core_group_info *ret)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	bool halted = row->failovers == FAILOVERS_HALTED;
 
 	if (row->wanted == WANTED_OFFLINE || team_is_sent(row) ||
@@ -285,7 +285,7 @@ static void stall_info(const struct core *c, const struct group_intent *row,
 
 void core_group_info(const struct core *c, uint16_t group, ha_time now, struct core_group_info *ret)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	uint8_t holder = best_holder(c, group);
 	unsigned int n;
 
@@ -297,24 +297,25 @@ void core_group_info(const struct core *c, uint16_t group, ha_time now, struct c
 		.waits_for = UINT16_MAX,
 		.waits_node = NODE_NONE,
 		.answered_by = "",
-		.local_obstacle = c->groups[group].obstacle,
-		.storage_access = c->groups[group].storage.access,
+		.local_obstacle = c->groups.entries[group].obstacle,
+		.storage_access = c->groups.entries[group].storage.access,
 	};
 	if (is_coordinator(c) && row->wanted == WANTED_ONLINE && holder == NODE_NONE)
-		ret->may_run_on = c->groups[group].may_run_on;
-	ret->shut_out = c->groups[group].shut;
-	if (is_coordinator(c) && c->groups[group].retry_at.us)
-		ret->retry_us = ha_time_since(c->groups[group].retry_at, now) + 1;
+		ret->may_run_on = c->groups.entries[group].may_run_on;
+	ret->shut_out = c->groups.entries[group].shut;
+	if (is_coordinator(c) && c->groups.entries[group].retry_at.us)
+		ret->retry_us = ha_time_since(c->groups.entries[group].retry_at, now) + 1;
 	ret->failed_on = place_failed_on(c, group);
 	node_mask_for_each (n,
 			    own(c)->installed.members | node_bit(c->self) | place_in_use(c, group))
 		ret->obstacle[n] = c->peers[n].groups[group].obstacle;
 	group_block_info(c, group, ret);
 	stall_info(c, row, ret);
-	if (row->wanted == WANTED_ONLINE && holder == NODE_NONE && c->groups[group].ask.answered) {
+	if (row->wanted == WANTED_ONLINE && holder == NODE_NONE &&
+	    c->groups.entries[group].ask.answered) {
 		ret->blocked = GROUP_BLOCK_ANSWERED;
-		ret->answered_by = c->groups[group].ask.by;
-		if (c->groups[group].ask.by_peer)
+		ret->answered_by = c->groups.entries[group].ask.by;
+		if (c->groups.entries[group].ask.by_peer)
 			ret->waits_node = core_other(c);
 	}
 	ret->failed = row->wanted == WANTED_ONLINE && holder == NODE_NONE && ret->failed_on &&

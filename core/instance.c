@@ -25,9 +25,9 @@ enum { MARK_UP = 1, MARK_DIRTY = 2, MARK_PROMOTED = 4 };
  * configuration is not written before the group is given to somebody. */
 static bool is_settled(const struct core *c, uint16_t group)
 {
-	uint64_t epoch = c->intents[group].version.epoch;
+	uint64_t epoch = c->desired.groups[group].version.epoch;
 
-	return own(c)->installed.epoch && c->lease_valid && own(c)->mode == NODE_MODE_ONLINE &&
+	return own(c)->installed.epoch && c->lease.valid && own(c)->mode == NODE_MODE_ONLINE &&
 	       !core_suspended(c) &&
 	       (epoch ? epoch == own(c)->installed.epoch : forget_has_caught_up(c));
 }
@@ -35,7 +35,7 @@ static bool is_settled(const struct core *c, uint16_t group)
 /* The row stays paused until the group is given to a node, which may wait for its instances. */
 static bool is_paused(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	return row->paused &&
 	       (row->owner != NODE_NONE || own(c)->pending_hash || pause_lasts(c, group));
@@ -52,8 +52,8 @@ static bool depends(const struct core_resource_config *cfg, uint16_t on)
 void core_instance_facts(const struct core *c, uint16_t resource, struct instance_facts *ret)
 {
 	uint16_t group = c->cfg.resources[resource].group;
-	const struct group *g = &c->groups[group];
-	const struct group_intent *row = &c->intents[group];
+	const struct group *g = &c->groups.entries[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	*ret = (struct instance_facts){
 		.settled = is_settled(c, group),
@@ -65,8 +65,10 @@ void core_instance_facts(const struct core *c, uint16_t resource, struct instanc
 			  (row->owner == NODE_NONE || copies_is_volume(c, resource)),
 	};
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
-		ret->alone |= depends(&c->cfg.resources[resource], i) && !c->resources[i].standby;
-		ret->used |= depends(&c->cfg.resources[i], resource) && c->resources[i].standby;
+		ret->alone |=
+			depends(&c->cfg.resources[resource], i) && !c->groups.resources[i].standby;
+		ret->used |=
+			depends(&c->cfg.resources[i], resource) && c->groups.resources[i].standby;
 	}
 }
 

@@ -124,9 +124,9 @@ struct resource {
 	bool booted, goes_on; /* found when the agent started; found, and its start takes it over */
 	bool astray;	      /* what was found is being stopped, and has not yet (rule G22) */
 	uint8_t failures;
-	uint8_t losses;		    /* after which it was started again here (rule G18) */
-	uint8_t stop_tries;	    /* at once, of the present stop (rules G15, E13) */
-	uint8_t start_final;	    /* enum final_progress */
+	uint8_t losses;	     /* after which it was started again here (rule G18) */
+	uint8_t stop_tries;  /* at once, of the present stop (rules G15, E13) */
+	uint8_t start_final; /* enum final_progress */
 	uint8_t stop_final_attempt; /* in which the final action of a failed stop was taken */
 	bool killed, standby;
 	bool halted;	    /* by a final action, until the next order or start */
@@ -488,162 +488,334 @@ enum todo {
 
 #define STAMP_WORDS 256
 
-struct core {
-	struct core_config cfg;
-	uint8_t self;
-	node_mask all; /* those that were not removed (rule J8) */
-	uint32_t votes_total;
-	uint64_t sequence;
-	uint64_t born; /* the first incarnation of this process, that remembers all since */
-	ha_time now, started;
-	bool ready;		      /* the incarnation is on disk (rule P1) */
-	bool joined;		      /* was in a view since this process began */
-	uint64_t stamps[STAMP_WORDS]; /* of the vectors that it sent before, a bit each (P6) */
-	bool leave;		      /* CORE_EVENT_LEAVE */
-	bool left;		      /* CORE_ACTION_LEFT was given */
-	bool startup_said;
-	bool was_alone; /* CORE_EVENT_WAS_ALONE */
-	ha_time stopping_since, stopped_at;
-	struct request_id come_request; /* that made this node come back */
-	bool stop_service;		/* a final action ended the service here (rule F1) */
-	bool power_given;
-	uint8_t power; /* FINAL_SHUTDOWN or FINAL_REBOOT, when all has stopped; FINAL_NONE */
+/* The life cycle of the local node: start-up, shutdown and final actions. */
+struct core_node_state {
+	/* The first incarnation of this process; it has lost no state since then. */
+	uint64_t first_incarnation;
+	ha_time started_at;
+	/* The current incarnation is on disk (P1). */
+	bool incarnation_stored;
+	/* The node has been in a view since this process started. */
+	bool has_joined;
+	bool startup_logged;
+	/* CORE_EVENT_WAS_ALONE was received. */
+	bool was_alone;
+	/* CORE_EVENT_LEAVE was received. */
+	bool leave_requested;
+	/* CORE_ACTION_LEFT was issued. */
+	bool left_reported;
+	ha_time stopping_since;
+	ha_time stopped_at;
+	/* The request that made this node rejoin the cluster. */
+	struct request_id start_request;
+	/* A final action (F1) or CORE_EVENT_STAY_STOPPED has stopped the cluster service here. */
+	bool stop_latched;
+	/*
+	 * The request in this node's record when the stop was latched. Only a newer one ends the
+	 * stop.
+	 */
+	struct request_id stop_request;
+	/*
+	 * After CORE_EVENT_STAY_STOPPED: the incarnation that was stopped, whose records still
+	 * apply. Otherwise 0.
+	 */
+	uint64_t stopped_incarnation;
+	/*
+	 * FINAL_SHUTDOWN or FINAL_REBOOT, to be issued once all groups have stopped; or FINAL_NONE.
+	 */
+	uint8_t power_action;
+	bool power_issued;
 	struct final_origin power_origin;
-	struct request_id stop_request; /* of our row at that time: only a newer one ends it */
-	/* after CORE_EVENT_STAY_STOPPED: rows of that life, which was stopped, count too; or 0 */
-	uint64_t stopped_life;
+	/* Recent input was lost in a hot restart (K16), or has not been read yet (K21). */
+	bool input_missed;
+	/*
+	 * The end and the length of the latest period in which the daemon did not run, beyond the
+	 * part that counts as silence of its peers (D3).
+	 */
+	ha_time gap_end;
+	uint64_t gap_us;
+};
 
-	/* views */
-	uint64_t epoch_seen;
-	uint64_t left_out; /* newest epoch accepted with somebody that `accepted` leaves out (Q5) */
-	struct view doubted; /* accepted before the present one: did anybody install it? (L8) */
-	node_mask hears[NODES_MAX]; /* by node, but for us: whom it hears, as we know them */
-	struct clique_question clique_question; /* of the last search */
+/* The configured nodes, their connectivity, and the agreement on views. */
+struct core_membership_state {
+	/* All nodes that have not been removed (J8). */
+	node_mask configured;
+	/* The highest epoch that this node has heard of. */
+	uint64_t highest_epoch;
+	/* The newest epoch accepted with a node that the accepted view excludes (Q5). */
+	uint64_t left_out_epoch;
+	/* The previously accepted view, which another node may or may not have installed (L8). */
+	struct view unconfirmed_view;
+	/* For each peer, the nodes that it reports as reachable. */
+	node_mask reachable_from[NODES_MAX];
+	/* The input of the last clique search, and its cached result. */
+	struct clique_question clique_key;
 	node_mask clique;
-	uint32_t votes[NODES_MAX];
-	ha_time wanted_since, installed_at;
-	ha_time listens_since; /* it takes part */
+	/* The proposed membership last changed, or a view was installed. */
+	ha_time proposed_since;
+	ha_time installed_at;
+	/* The node began to take part in the membership protocol. */
+	ha_time active_since;
+};
 
-	/* lease */
-	bool lease_valid;
-	ha_time lease_until;
-	ha_time grants_after;  /* grants for stamps until then do not count (rule L7) */
-	uint64_t lease_number; /* even while it is valid (rule K1) */
+/* Votes, and the evidence that lets exactly half of them continue (docs/fencing.md). */
+struct core_quorum_state {
+	uint32_t votes[NODES_MAX];
+	uint32_t votes_total;
+	/* Peers that have shared an installed view and its records with this incarnation. */
+	node_mask synced_peers;
+	/* Nodes that are known to be down, so that their votes are not required (X9). */
+	node_mask discounted;
+	/* Nodes that an administrator has confirmed as off, or has had fenced (X11, X12). */
+	node_mask admin_confirmed;
+};
+
+/* Two nodes with an arbiter as their tiebreaker (A1 to A9). */
+struct core_arbiter_state {
+	/* The send time of the newest ping that an arbiter has answered. */
+	ha_time last_ping_at;
+	/*
+	 * Since then the node has been able to run without its peer, with no break. ZERO: it is
+	 * not.
+	 */
+	ha_time quorate_since;
+	ha_time probe_deadline;
+	struct probing probing;
+	struct pair_state pair;
+};
+
+/* The local node's lease, without which it runs no group. */
+struct core_lease_state {
+	bool valid;
+	ha_time until;
+	/* The end of the lease as far as a quorum has granted it. */
+	ha_time quorum_until;
+	/* The lease continues only by the rule for an even split (L9), and that was logged. */
+	bool by_even_split;
+	/* Grants for timestamps up to this time are ignored (L7). */
+	ha_time grants_after;
+	/* Even while the lease is valid (K1). */
+	uint64_t number;
+	/* The contents of the last CORE_ACTION_LEASE. */
 	struct {
 		ha_time until;
 		uint64_t number, epoch, installed;
-	} lease_said; /* in the last CORE_ACTION_LEASE */
+	} reported;
+	/* The longest lease duration for which a grant of this node may still be running. */
+	uint64_t longest_us;
+	/* Grants became shorter at this time, or the previous run ended. */
+	ha_time shortened_at;
+};
 
-	/* what the kernel may grant in our name (rules K8, K9) */
+/* The leases that the BPF datapath may grant on behalf of this node (K8, K9). */
+struct core_bpf_state {
 	struct delegation delegation;
-	node_mask delegated;	     /* it may be granting to them: until they are taken back */
-	node_mask told_delegated;    /* of them: a vector was made while it was taken back */
-	uint64_t delegated_lease_us; /* the longest lease that it may be granting */
-	bool delegate_again;	     /* it may not have been told (rule K16) */
+	/* Peers that may still receive grants from it, until the revocation is confirmed. */
+	node_mask delegated;
+	/* Those of them for which a heartbeat was built while the revocation was pending. */
+	node_mask sent_while_revoking;
+	/* The longest lease that it may be granting. */
+	uint64_t longest_lease_us;
+	/* The datapath may not have received the current delegation (K16). */
+	bool must_resend;
+};
 
-	bool resumed; /* what came meanwhile is lost (rule K16), or not read yet (K21) */
-	/* the newest time that this agent did not run, beyond what counts as silence (rule D3) */
-	ha_time gap_end;
-	uint64_t gap_us;
-
-	/* intents */
-	struct group_intent intents[GROUPS_MAX];
-	struct node_intent node_intents[NODES_MAX];
-	struct monitor_intent monitor_intents[MONITORS_MAX];
-	struct volume_intent volume_intents[VOLUMES_MAX];
-	struct cluster_intent cluster;
-	ha_time ratio_until;	   /* of cluster.ratio, by our count (rule R2) */
-	ha_time ratio_written;	   /* what is left of it, to disk */
-	uint16_t ratio_told;	   /* to the drivers; 0: nothing yet */
-	bool ratio_again;	   /* the same one was set anew */
-	uint16_t ratio;		   /* of the timeout and lease that are in force (rule R5) */
-	uint64_t unshrunk_us;	   /* since our timeout shrank, counted as silence is (R4) */
-	uint64_t ready_hash;	   /* hash of the configuration that is ready here; 0: none. Told
-				    * while somebody goes on with it (rule C7) */
-	ha_time agreed_at;	   /* on the newest one, as far as this node saw it */
-	bool pending_regroups;	   /* what is ready here has other nodes or votes (rule J3), */
-	bool pending_fences;	   /* or another takeover (rule J9) */
-	bool only_removed;	   /* all other votes are those of the last configuration (J4) */
-	uint64_t all_know;	   /* generation of the one that was on all disks (rule J9) */
-	node_mask pending_removes; /* it removes these (rule J8) */
-	uint64_t
-		config_told; /* generation of the configuration that was last given out (rule C2) */
-	uint32_t counter;    /* of versions in the installed epoch */
-	bool reaffirmed;     /* rule N3, in the installed view */
-
-	/* persistence */
-	uint64_t generation, generation_in_flight;
-	uint64_t reserve, reserve_in_flight;
-	uint64_t lease_max_us, lease_max_in_flight, lease_max_durable;
-	ha_time lease_lowered; /* grants got shorter then, or a former run ended: lease_us */
-	uint64_t digest_in_flight, incarnation_in_flight;
-	uint64_t stored_digest; /* of the rows that are on this node's disk */
-	bool persist_busy;
-	ha_time persist_after;
-
-	/* this node's groups */
-	struct group groups[GROUPS_MAX];
-	struct resource resources[RESOURCES_MAX];
-	uint32_t last_operation;
-	bool stalled; /* a start has failed here for good: another node may become able */
-	bool found;   /* something runs here that no agent has started (rule G22) */
-	ha_time groups_deadline;
-
-	/* this node's monitors */
-	struct monitor monitors[MONITORS_MAX];
-	node_mask error_on, critical_on; /* by node: some monitor, a critical one is in error */
-	ha_time monitors_deadline;
-
-	/* replicated volumes (docs/volumes.md) */
-	struct copy copies[VOLUMES_MAX];
-	/* those of `with` since whose entry this node has known all rows of volumes (rule U11a) */
-	node_mask sure;
-	uint64_t stood; /* epoch of the view that members of the one proposed here came from */
-	struct volume_row past[VOLUMES_MAX]; /* of volumes that the configuration lacks (P5) */
-	uint16_t n_past;
-
-	/* coordinator */
-	/* of the view in which the whole cluster was started, until its re-affirmation (G8); 0 */
-	uint64_t cold_epoch;
-	ha_time place_deadline;
-	node_mask proof_said, dark_said, wait_said;
-	struct pending_request queue[REQUESTS_MAX];
-	uint32_t n_queue, last_number;
-
-	/* fencing (docs/fencing.md) */
-	node_mask with;		/* were in a view that was installed here, in this incarnation */
-	node_mask waived;	/* certainly out: their votes need not be there (rule X9) */
-	node_mask by_person;	/* off by the word or order of an administrator (X11, X12) */
-	ha_time quorum_until;	/* the lease, as far as a quorum granted it */
-	bool by_half;		/* the lease goes on by rule L9 only: said */
-	node_mask fence_needed; /* as coordinator: a group waits for their proofs (rule X1) */
-	struct fence_job fence_jobs[NODES_MAX];
-
-	struct quorum_disk disk;
-	struct site site;
-	struct connectivity_state connectivity;
-
-	/* two nodes with an arbiter (rules A1 to A9) */
-	ha_time arbiter_asked; /* newest question that an arbiter has answered */
-	ha_time alone_since;   /* this node may do without the other, without a break; ZERO: no */
-	ha_time ask_deadline;
-	struct probing probing;
-	struct pair_state pair;
-
-	/* sending */
-	ha_time next_beat, last_sent, last_asked;
-	uint64_t sent_hash, view_told;
-	ha_time stirred; /* something has happened that others act on, here or there */
+/* Outgoing heartbeats. */
+struct core_heartbeat_state {
+	uint64_t sequence;
+	/* One hashed bit for the timestamp of each heartbeat sent before the node joined (P6). */
+	uint64_t sent_stamps[STAMP_WORDS];
+	/* The next periodic heartbeat. */
+	ha_time next_at;
+	ha_time last_sent_at;
+	/* A heartbeat or a probe was last due. */
+	ha_time last_attempt_at;
+	/* Detects changes that the peers have not been sent yet. */
+	uint64_t sent_hash;
+	/* The accepted epoch at the time of the last heartbeat. */
+	uint64_t sent_epoch;
+	/* The last change, on any node, that other nodes act on. */
+	ha_time changed_at;
 	struct vector out;
-	struct lull lull;
+};
 
-	unsigned int todo; /* enum todo, as bits: by todo() and todo_done() alone */
-	bool restless;	   /* TODO_AGAIN after SETTLE_MAX passes: a defect (core_check()) */
-	struct core_actions *actions;
+/* The replicated records of the desired state, which the coordinator writes. */
+struct core_desired_state {
+	struct group_intent groups[GROUPS_MAX];
+	struct node_intent nodes[NODES_MAX];
+	struct monitor_intent monitors[MONITORS_MAX];
+	struct volume_intent volumes[VOLUMES_MAX];
+	struct cluster_intent cluster;
+	/* Numbers the record versions within the installed epoch. */
+	uint32_t version_counter;
+	/* The records have been rewritten in the installed view (N3). */
+	bool recommitted;
+};
+
+/* The timeout multiplier, which users know as the timeout ratio. */
+struct core_ratio_state {
+	/* The multiplier of the timeout and the lease that are in force (R5). */
+	uint16_t applied;
+	/* The multiplier in the cluster record expires then, by the local clock (R2). */
+	ha_time until;
+	/* Its remaining time was last written to disk. */
+	ha_time stored_at;
+	/* The multiplier that the drivers were last given; 0: none yet. */
+	uint16_t reported;
+	/* The same multiplier was set again. */
+	bool renewed;
+	/* The time since the local timeout became shorter, counted as silence is (R4). */
+	uint64_t since_shrink_us;
+};
+
+/* A change of the configuration while the cluster runs. */
+struct core_reconfig_state {
 	/*
-	 * This node has an entry too: its head and its rows are what it tells (core_vector() adds
-	 * what is different each time), so that most questions are the same about any node. It
-	 * never counts as heard.
+	 * The hash of the configuration that is prepared on this node, or 0. It is announced for as
+	 * long as the change is in progress (C7).
+	 */
+	uint64_t ready_hash;
+	/* The prepared configuration has other nodes or votes (J3). */
+	bool changes_members;
+	/* It has another takeover policy (J9). */
+	bool changes_takeover;
+	/* The nodes that it removes (J8). */
+	node_mask removes;
+	/* This node saw the agreement on the newest configuration. */
+	ha_time agreed_at;
+	/* The last change only removed nodes; all other votes are unchanged (J4). */
+	bool only_removed;
+	/* The generation whose record is known to have been on every disk (J9). */
+	uint64_t durable_generation;
+	/* The generation that was last passed to the daemon (C2). */
+	uint64_t reported_generation;
+};
+
+/* Writes to the state file. A field ending in _in_flight belongs to the write in progress. */
+struct core_persist_state {
+	uint64_t generation;
+	uint64_t generation_in_flight;
+	/* Epochs up to this one are reserved on disk (P2). */
+	uint64_t epoch_reserve;
+	uint64_t reserve_in_flight;
+	/* The value of lease.longest_us that is on disk. */
+	uint64_t lease_max_us;
+	uint64_t lease_max_in_flight;
+	/* The digest of the records that are on disk. */
+	uint64_t digest;
+	uint64_t digest_in_flight;
+	uint64_t incarnation_in_flight;
+	/* A write is in progress. */
+	bool busy;
+	/* After a failed write, the next one waits until then. */
+	ha_time retry_at;
+};
+
+/* Groups and their resources on this node. */
+struct core_groups_state {
+	struct group entries[GROUPS_MAX];
+	struct resource resources[RESOURCES_MAX];
+	/* A start has failed here permanently; another node may become eligible. */
+	bool start_failed;
+	/* A resource runs here that no daemon has started (G22). */
+	bool has_unmanaged;
+	ha_time deadline;
+};
+
+/* Monitors on this node, and a summary of those on all nodes. */
+struct core_monitors_state {
+	struct monitor entries[MONITORS_MAX];
+	/* Nodes on which any monitor reports an error. */
+	node_mask error_on;
+	/* Nodes on which a critical monitor reports an error. */
+	node_mask critical_on;
+	ha_time deadline;
+};
+
+/* This node's replicas of volumes (docs/volumes.md). */
+struct core_replicas_state {
+	struct copy entries[VOLUMES_MAX];
+	/*
+	 * The nodes of quorum.synced_peers since whose entry there this node has known all volume
+	 * records (U11a).
+	 */
+	node_mask known_peers;
+	/* The epoch of the view from which the members of the view proposed here came. */
+	uint64_t source_epoch;
+	/* The records of volumes that are no longer in the configuration (P5). */
+	struct volume_row retired[VOLUMES_MAX];
+	uint16_t n_retired;
+};
+
+/* The scheduler, which runs on the coordinator. */
+struct core_placement_state {
+	/*
+	 * The view in which the whole cluster started, until its records are recommitted (G8).
+	 * Otherwise 0.
+	 */
+	uint64_t cold_start_epoch;
+	ha_time deadline;
+	/* Absent nodes whose down confirmation has been logged. */
+	node_mask down_logged;
+	/* Absent nodes whose blocked floating IPs have been logged (Q6). */
+	node_mask fips_blocked_logged;
+	/* Absent nodes for which the wait for a confirmation has been logged. */
+	node_mask wait_logged;
+};
+
+/* Administrators' commands that wait at this node. */
+struct core_requests_state {
+	struct pending_request queue[REQUESTS_MAX];
+	uint32_t n_queued;
+	/* The number in the newest request ID that this node has assigned. */
+	uint32_t last_number;
+};
+
+/* Fencing (docs/fencing.md). */
+struct core_fencing_state {
+	/* On the coordinator: nodes whose down confirmation a group is waiting for (X1). */
+	node_mask needed;
+	/* Indexed by target. */
+	struct fence_job jobs[NODES_MAX];
+};
+
+/* The complete state of one node. A hot restart maps it by field path (agent/layout.h). */
+struct core {
+	struct core_config cfg;
+	uint8_t self;
+	ha_time now;
+	uint32_t last_operation; /* The ID of the newest operation given to a driver. */
+	unsigned int todo;	 /* Bits of enum todo; changed only by todo() and todo_done(). */
+	/* TODO_AGAIN was still set after SETTLE_MAX passes. core_check() reports this defect. */
+	bool not_converged;
+	struct core_actions *actions;
+
+	struct core_node_state node;
+	struct core_membership_state membership;
+	struct connectivity_state connectivity;
+	struct core_quorum_state quorum;
+	struct core_arbiter_state arbiter;
+	struct quorum_disk qdisk;
+	struct core_lease_state lease;
+	struct core_bpf_state bpf;
+	struct core_heartbeat_state heartbeat;
+	struct lull offload;
+	struct core_desired_state desired;
+	struct core_ratio_state ratio;
+	struct core_reconfig_state reconfig;
+	struct core_persist_state persist;
+	struct core_groups_state groups;
+	struct core_monitors_state monitors;
+	struct core_replicas_state replicas;
+	struct core_placement_state placement;
+	struct core_requests_state requests;
+	struct core_fencing_state fencing;
+	struct site site;
+
+	/*
+	 * The local node has an entry too, so that most queries treat all nodes alike. Its header
+	 * and records are the ones that it sends; core_vector() adds the fields that differ in each
+	 * heartbeat. The local entry never counts as reachable.
 	 */
 	struct peer peers[NODES_MAX];
 };
@@ -658,7 +830,7 @@ static inline bool is_self(const struct core *c, unsigned int node)
 /* The other node: with an arbiter there are just two (rule A1). */
 static inline uint8_t core_other(const struct core *c)
 {
-	return (uint8_t)node_mask_first(c->all & ~node_bit(c->self));
+	return (uint8_t)node_mask_first(c->membership.configured & ~node_bit(c->self));
 }
 
 /* Of two nodes this one has the higher number. The other one need not have 0 (rule J8). */
@@ -671,7 +843,7 @@ static inline bool core_is_second(const struct core *c)
  * the previous daemon had already found absent (K16a). */
 static inline uint64_t core_startup_wait_us(const struct core *c)
 {
-	return c->was_alone ? 0 : c->cfg.startup_wait_us;
+	return c->node.was_alone ? 0 : c->cfg.startup_wait_us;
 }
 
 static inline bool is_coordinator(const struct core *c)

@@ -25,9 +25,9 @@ void kernel_advance(struct core *c, uint64_t add_us)
 /* Since a probe was sent, without the time that this agent did not run (rule D3). */
 static uint64_t silence_since(const struct core *c, ha_time stamp)
 {
-	uint64_t within = ha_time_since(c->gap_end, stamp);
+	uint64_t within = ha_time_since(c->node.gap_end, stamp);
 
-	return ha_time_since(c->now, stamp) - (within < c->gap_us ? within : c->gap_us);
+	return ha_time_since(c->now, stamp) - (within < c->node.gap_us ? within : c->node.gap_us);
 }
 
 /* The agent of the peer has sent nothing for longer than any beat takes: what is missing was not
@@ -96,11 +96,11 @@ static void note_delay(struct core *c, struct peer_kernel *k, uint64_t us)
 static void note_missed(struct core *c, const struct probe_answer *a)
 {
 	struct peer *p = &c->peers[a->from];
-	uint64_t since_us = ha_time_since(a->stamp, c->gap_end);
+	uint64_t since_us = ha_time_since(a->stamp, c->node.gap_end);
 	uint64_t us = peer_timeout_us(c, a->from);
 
 	if (!p->stalled || a->from_incarnation != p->head.incarnation || a->age_us <= since_us ||
-	    a->age_us - since_us > c->gap_us)
+	    a->age_us - since_us > c->node.gap_us)
 		return;
 	us = a->age_us > us ? a->age_us : us;
 	p->silence_us = us < p->silence_us ? us : p->silence_us;
@@ -119,7 +119,7 @@ void kernel_answer(struct core *c, const struct core_event *event)
 	p = &c->peers[a->from];
 	k = &p->kernel;
 	/* an answer to this life of ours, newer than the last one: no recording (D1) */
-	if (a->incarnation != own(c)->incarnation || !c->ready || !p->verified ||
+	if (a->incarnation != own(c)->incarnation || !c->node.incarnation_stored || !p->verified ||
 	    !ha_time_reached(a->stamp, c->now) || !ha_time_before(k->link_stamp[link], a->stamp))
 		return;
 	silence_us = silence_since(c, a->stamp);
@@ -142,7 +142,7 @@ void kernel_answer(struct core *c, const struct core_event *event)
 	k->incarnation = a->from_incarnation;
 	k->gone = a->gone;
 	k->leased = a->leased;
-	bool idle = is_idle(c, a->age_us) && !(c->lull.on && lull_may_sleep(c, a->from));
+	bool idle = is_idle(c, a->age_us) && !(c->offload.on && lull_may_sleep(c, a->from));
 
 	if (k->idle || idle)
 		k->awake_us = 0;
@@ -169,7 +169,7 @@ void kernel_judge_links(struct core *c, uint8_t node)
 
 uint64_t kernel_stall_limit(const struct core *c)
 {
-	return c->cfg.stall_timeout_us * c->ratio;
+	return c->cfg.stall_timeout_us * c->ratio.applied;
 }
 
 /*
@@ -264,7 +264,7 @@ void core_probe(struct core *c, uint8_t node, ha_time now, struct probe *ret)
 		ret->installed = own(c)->installed.epoch;
 		ret->outside = !c->cfg.arbiter && !node_mask_has(own(c)->installed.members, node);
 	}
-	if (lull_paces(c) && !node_mask_has(c->lull.pacers, node))
+	if (lull_paces(c) && !node_mask_has(c->offload.pacers, node))
 		ret->alarm_us = lull_late_us(c);
 	if (!grants(c, node))
 		return;
@@ -295,7 +295,7 @@ static void fill_delegation(const struct core *c, struct delegation *d)
 		d->excluded[n] = lease_excluded(c, n);
 		d->lease_us = own(c)->lease_us;
 	}
-	d->number = c->delegation.number;
+	d->number = c->bpf.delegation.number;
 }
 
 void delegate_step(struct core *c)
@@ -303,29 +303,29 @@ void delegate_step(struct core *c)
 	struct delegation now;
 
 	fill_delegation(c, &now);
-	if (memcmp(&now, &c->delegation, sizeof now) == 0 && !c->delegate_again)
+	if (memcmp(&now, &c->bpf.delegation, sizeof now) == 0 && !c->bpf.must_resend)
 		return;
-	c->delegate_again = false;
+	c->bpf.must_resend = false;
 	now.number++;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		if (now.incarnation[n])
-			c->delegated |= node_bit(n);
-		else if (c->delegation.incarnation[n])
+			c->bpf.delegated |= node_bit(n);
+		else if (c->bpf.delegation.incarnation[n])
 			c->peers[n].taking_back = now.number;
 	}
-	if (now.lease_us > c->delegated_lease_us)
-		c->delegated_lease_us = now.lease_us;
-	c->delegation = now;
+	if (now.lease_us > c->bpf.longest_lease_us)
+		c->bpf.longest_lease_us = now.lease_us;
+	c->bpf.delegation = now;
 	(void)core_act(c, CORE_ACTION_DELEGATE);
 }
 
 /* Rule R5: longer leases than these are not granted from here on. */
 static void note_lease(struct core *c)
 {
-	if (c->delegated_lease_us <= c->delegation.lease_us)
+	if (c->bpf.longest_lease_us <= c->bpf.delegation.lease_us)
 		return;
-	c->delegated_lease_us = c->delegation.lease_us;
-	c->lease_lowered = c->now;
+	c->bpf.longest_lease_us = c->bpf.delegation.lease_us;
+	c->lease.shortened_at = c->now;
 }
 
 void delegate_taken_back(struct core *c, const struct core_event *event)
@@ -333,30 +333,30 @@ void delegate_taken_back(struct core *c, const struct core_event *event)
 	uint64_t number = event->taken_back.number;
 	unsigned int n;
 
-	if (number > c->delegation.number)
+	if (number > c->bpf.delegation.number)
 		return;
-	if (number == c->delegation.number)
+	if (number == c->bpf.delegation.number)
 		note_lease(c);
-	node_mask_for_each (n, c->delegated) {
+	node_mask_for_each (n, c->bpf.delegated) {
 		struct peer *p = &c->peers[n];
 		ha_time at = event->taken_back.granted_at[n];
 
-		if (c->delegation.incarnation[n] || number < p->taking_back)
+		if (c->bpf.delegation.incarnation[n] || number < p->taking_back)
 			continue;
-		c->delegated &= ~node_bit(n);
+		c->bpf.delegated &= ~node_bit(n);
 		if (at.us) /* rule P4: with the longest lease */
-			p->granted_clear =
-				ha_time_max(p->granted_clear,
-					    ha_time_add(at, lease_clear_us(c, c->lease_max_us)));
+			p->granted_clear = ha_time_max(
+				p->granted_clear,
+				ha_time_add(at, lease_clear_us(c, c->lease.longest_us)));
 		/* what was told meanwhile is no end that anybody can wait for */
-		if (node_mask_has(c->told_delegated, n))
+		if (node_mask_has(c->bpf.sent_while_revoking, n))
 			todo(c, TODO_SEND);
-		c->told_delegated &= ~node_bit(n);
+		c->bpf.sent_while_revoking &= ~node_bit(n);
 		todo(c, TODO_PLACE | TODO_AGAIN);
 	}
 }
 
 void core_delegation(const struct core *c, struct delegation *ret)
 {
-	*ret = c->delegation;
+	*ret = c->bpf.delegation;
 }

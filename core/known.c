@@ -16,7 +16,7 @@ void core_identify(struct core *c)
 
 bool place_leaves(const struct core *c, unsigned int node)
 {
-	const struct node_intent *row = &c->node_intents[node];
+	const struct node_intent *row = &c->desired.nodes[node];
 	uint64_t incarnation = c->peers[node].head.incarnation;
 	uint8_t mode = c->peers[node].head.mode;
 
@@ -28,7 +28,7 @@ bool place_leaves(const struct core *c, unsigned int node)
 /* Rule O6: it was told to leave, and is not back. */
 bool place_has_permit(const struct core *c, unsigned int node)
 {
-	const struct node_intent *row = &c->node_intents[node];
+	const struct node_intent *row = &c->desired.nodes[node];
 	const struct peer *p = &c->peers[node];
 	bool back = node_mask_has(own(c)->installed.members, node) && !p->stalled &&
 		    p->head.mode == NODE_MODE_ONLINE && !place_leaves(c, node);
@@ -38,7 +38,7 @@ bool place_has_permit(const struct core *c, unsigned int node)
 
 bool place_failed(const struct core *c, uint16_t group, unsigned int node)
 {
-	return c->peers[node].groups[group].failed_attempt == c->intents[group].attempt;
+	return c->peers[node].groups[group].failed_attempt == c->desired.groups[group].attempt;
 }
 
 node_mask place_failed_on(const struct core *c, uint16_t group)
@@ -54,7 +54,7 @@ node_mask place_failed_on(const struct core *c, uint16_t group)
 /* Rule G14: a start has failed there for good, and the group stays as it is. */
 bool place_gave_up(const struct core *c, uint16_t group, unsigned int node)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	if (c->peers[node].groups[group].state != GROUP_STARTING)
 		return false;
@@ -81,7 +81,7 @@ bool core_settled(const struct core *c, unsigned int node)
 
 enum resource_state core_resource_state(const struct core *c, uint16_t resource, uint8_t node)
 {
-	const struct resource *r = &c->resources[resource];
+	const struct resource *r = &c->groups.resources[resource];
 
 	if (!is_self(c, node))
 		return c->peers[node].resources[resource].state;
@@ -103,7 +103,7 @@ uint64_t lease_excluded(const struct core *c, unsigned int node)
 bool mode_holds_nothing(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups[g].state != GROUP_OFFLINE)
+		if (c->groups.entries[g].state != GROUP_OFFLINE)
 			return false;
 	return true;
 }
@@ -112,30 +112,30 @@ bool mode_holds_nothing(const struct core *c)
 bool mode_is_empty(const struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++)
-		if (c->resources[i].state != RESOURCE_OFFLINE)
+		if (c->groups.resources[i].state != RESOURCE_OFFLINE)
 			return false;
-	return !c->lease_valid && mode_holds_nothing(c);
+	return !c->lease.valid && mode_holds_nothing(c);
 }
 
 bool monitor_critical_error(const struct core *c, unsigned int node)
 {
-	return node_mask_has(c->critical_on, node);
+	return node_mask_has(c->monitors.critical_on, node);
 }
 
 bool monitor_any_error(const struct core *c, unsigned int node)
 {
-	return node_mask_has(c->error_on, node);
+	return node_mask_has(c->monitors.error_on, node);
 }
 
 bool core_decides(const struct core *c)
 {
-	return is_coordinator(c) && core_settled(c, c->self) && c->reaffirmed &&
+	return is_coordinator(c) && core_settled(c, c->self) && c->desired.recommitted &&
 	       !alone_is_overtaken(c, &own(c)->installed);
 }
 
 bool core_suspended(const struct core *c)
 {
-	return c->cluster.mode == CLUSTER_SUSPENDED;
+	return c->desired.cluster.mode == CLUSTER_SUSPENDED;
 }
 
 bool core_any_stalled(const struct core *c)
@@ -170,7 +170,7 @@ void view_heard(struct core *c, uint8_t node, bool restarted)
 	unsigned int n;
 
 	node_mask_for_each (n, restarted ? core_all(c) & ~node_bit(c->self) : node_bit(node))
-		c->hears[n] = hears(c, n);
+		c->membership.reachable_from[n] = hears(c, n);
 }
 
 node_mask view_newest_members(const struct core *c)
@@ -197,9 +197,9 @@ uint64_t waive_newest_known(const struct core *c, unsigned int n)
 		if (b != n && !is_self(c, b) && p->verified && p->head.peer[n].incarnation > newest)
 			newest = p->head.peer[n].incarnation;
 	}
-	if (c->node_intents[n].version.epoch && c->node_intents[n].incarnation > newest)
-		newest = c->node_intents[n].incarnation;
-	if (c->disk.seen[n].beat.incarnation > newest)
-		newest = c->disk.seen[n].beat.incarnation;
+	if (c->desired.nodes[n].version.epoch && c->desired.nodes[n].incarnation > newest)
+		newest = c->desired.nodes[n].incarnation;
+	if (c->qdisk.seen[n].beat.incarnation > newest)
+		newest = c->qdisk.seen[n].beat.incarnation;
 	return newest;
 }

@@ -9,7 +9,7 @@ static void void_view(struct core *c)
 		core_say(c, EVENT_VIEW_LOST, NODE_NONE, own(c)->installed.members);
 	own(c)->installed = (struct view){.coordinator = NODE_NONE};
 	own(c)->accepted.members = 0;
-	c->reaffirmed = false;
+	c->desired.recommitted = false;
 	todo(c, TODO_PLACE);
 }
 
@@ -25,7 +25,7 @@ bool lease_may_grant(const struct core *c, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
 
-	return c->ready && !is_self(c, node) && p->heard && p->verified &&
+	return c->node.incarnation_stored && !is_self(c, node) && p->heard && p->verified &&
 	       regroup_counts(c, node) && node_mask_has(own(c)->accepted.members, node) &&
 	       p->head.incarnation == p->member_incarnation &&
 	       p->head.incarnation == p->echo_incarnation;
@@ -47,7 +47,8 @@ static ha_time settled_until(const struct core *c, unsigned int node)
 	const struct peer_entry *mine = &h->peer[c->self];
 
 	if (!core_settled(c, node) || !mine->grant || mine->incarnation != own(c)->incarnation ||
-	    !ha_time_before(c->grants_after, mine->stamp) || !ha_time_reached(mine->stamp, c->now))
+	    !ha_time_before(c->lease.grants_after, mine->stamp) ||
+	    !ha_time_reached(mine->stamp, c->now))
 		return HA_TIME_ZERO;
 	return ha_time_add(mine->stamp, h->lease_us);
 }
@@ -93,9 +94,9 @@ static ha_time held_until(const struct core *c, const ha_time until_by[NODES_MAX
 	ha_time half_by[NODES_MAX];
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		half_by[n] = node_mask_has(c->disk.against, n) ? HA_TIME_ZERO : until_by[n];
+		half_by[n] = node_mask_has(c->qdisk.against, n) ? HA_TIME_ZERO : until_by[n];
 	return ha_time_min(granted_until(c, half_by, core_half_held, ret_granting),
-			   c->disk.hold_until);
+			   c->qdisk.hold_until);
 }
 
 /* Rules L9, A3, B10: by our own word, for as long as a stalled agent does not count as failed. */
@@ -121,8 +122,8 @@ static bool needs_half(const struct core *c)
 {
 	if (!c->cfg.disk_timeout_us)
 		return true;
-	return (c->disk.half || !core_majority(c, own(c)->installed.members)) &&
-	       ha_time_since(c->quorum_until, c->now) < own(c)->lease_us / 2;
+	return (c->qdisk.half || !core_majority(c, own(c)->installed.members)) &&
+	       ha_time_since(c->lease.quorum_until, c->now) < own(c)->lease_us / 2;
 }
 
 static node_mask still_granting(const struct core *c)
@@ -138,15 +139,15 @@ static node_mask still_granting(const struct core *c)
 void lease_end(struct core *c)
 {
 	final_quorum_lost(c);
-	c->lease_number += c->lease_valid;
-	c->lease_valid = c->by_half = false;
-	c->lease_until = c->quorum_until = HA_TIME_ZERO;
+	c->lease.number += c->lease.valid;
+	c->lease.valid = c->lease.by_even_split = false;
+	c->lease.until = c->lease.quorum_until = HA_TIME_ZERO;
 	own(c)->lease_epoch = 0;
-	c->grants_after = c->now;
+	c->lease.grants_after = c->now;
 	/* rule G6: whatever failed here before the node fell out gets another chance */
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		c->groups[g].failed_attempt = 0;
-		c->groups[g].halted = false;
+		c->groups.entries[g].failed_attempt = 0;
+		c->groups.entries[g].halted = false;
 	}
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		c->peers[n].lease_until = HA_TIME_ZERO;
@@ -159,17 +160,17 @@ void lease_end(struct core *c)
 void lease_refused(struct core *c, uint8_t node, uint64_t epoch)
 {
 	core_say(c, EVENT_LEASE_REFUSED, node, epoch);
-	if (c->disk.hold_until.us)
+	if (c->qdisk.hold_until.us)
 		core_say(c, EVENT_DISK_HOLD_LOST, c->self, 1);
-	c->disk.hold_until = HA_TIME_ZERO; /* until a round shows that it is */
+	c->qdisk.hold_until = HA_TIME_ZERO; /* until a round shows that it is */
 	lease_end(c);
 }
 
 void lease_check(struct core *c)
 {
-	if (!c->lease_valid || ha_time_before(c->now, c->lease_until))
+	if (!c->lease.valid || ha_time_before(c->now, c->lease.until))
 		return;
-	core_say(c, EVENT_LEASE_EXPIRED, NODE_NONE, ha_time_since(c->now, c->lease_until),
+	core_say(c, EVENT_LEASE_EXPIRED, NODE_NONE, ha_time_since(c->now, c->lease.until),
 		 still_granting(c));
 	lease_end(c);
 }
@@ -179,7 +180,7 @@ void lease_granted(struct core *c, uint8_t node, ha_time stamp, uint64_t lease_u
 	struct peer *p = &c->peers[node];
 
 	/* rules L2, L7; a stamp from the future is not one of ours */
-	if (ha_time_reached(stamp, c->now) && ha_time_before(c->grants_after, stamp))
+	if (ha_time_reached(stamp, c->now) && ha_time_before(c->lease.grants_after, stamp))
 		p->lease_until = ha_time_max(p->lease_until, ha_time_add(stamp, lease_us));
 }
 
@@ -225,24 +226,24 @@ static void begin_lease(struct core *c)
 
 	if (!core_settled(c, c->self) || own(c)->installed.epoch != own(c)->promised ||
 	    own(c)->lease_epoch == own(c)->installed.epoch ||
-	    (!c->lease_valid && !mode_holds_nothing(c)))
+	    (!c->lease.valid && !mode_holds_nothing(c)))
 		return;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		until_by[n] = is_self(c, n) ? HA_TIME_ZERO : settled_until(c, n);
 	until = quorum_until(c, until_by, &granting);
-	c->quorum_until = ha_time_max(c->quorum_until, until);
+	c->lease.quorum_until = ha_time_max(c->lease.quorum_until, until);
 	if (!until.us)
 		until = half_until(c, until_by, &granting);
 	if (!until.us)
 		return;
 	own(c)->lease_epoch = own(c)->installed.epoch;
-	c->lease_until = ha_time_max(c->lease_until, until);
-	if (c->lease_valid)
+	c->lease.until = ha_time_max(c->lease.until, until);
+	if (c->lease.valid)
 		return;
-	c->lease_valid = true;
-	c->lease_number++;
+	c->lease.valid = true;
+	c->lease.number++;
 	/* rule L7: what was granted before, to a node that held nothing, must not prolong it */
-	c->grants_after = c->now;
+	c->lease.grants_after = c->now;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		c->peers[n].lease_until = HA_TIME_ZERO;
 	todo(c, TODO_GROUPS | TODO_AGAIN);
@@ -256,22 +257,22 @@ static void extend_by_half(struct core *c, const ha_time until_by[NODES_MAX])
 	ha_time until = half_until(c, until_by, &granting);
 
 	/* in large steps, since the kernel is told of each */
-	if (ha_time_since(until, c->now) / 2 > ha_time_since(c->lease_until, c->now))
-		c->lease_until = until;
+	if (ha_time_since(until, c->now) / 2 > ha_time_since(c->lease.until, c->now))
+		c->lease.until = until;
 	/* Rule A20: a lease that is about to end uses all that the arbiter's last reply allows. */
-	if (c->cfg.arbiter && ha_time_since(c->lease_until, c->now) < 2 * c->cfg.interval_us)
-		c->lease_until = ha_time_max(c->lease_until, until);
+	if (c->cfg.arbiter && ha_time_since(c->lease.until, c->now) < 2 * c->cfg.interval_us)
+		c->lease.until = ha_time_max(c->lease.until, until);
 }
 
 /* Notes, and logs, whether the lease goes on by half of the votes only. */
 static void judge_half(struct core *c)
 {
-	bool by_half = ha_time_reached(c->quorum_until, c->now);
+	bool by_half = ha_time_reached(c->lease.quorum_until, c->now);
 
-	if (by_half == c->by_half || ha_time_reached(c->lease_until, c->now))
+	if (by_half == c->lease.by_even_split || ha_time_reached(c->lease.until, c->now))
 		return;
 	core_say(c, EVENT_LEASE_BY_HALF, NODE_NONE, by_half && c->cfg.arbiter ? 2 : by_half);
-	c->by_half = by_half;
+	c->lease.by_even_split = by_half;
 	todo(c, TODO_GROUPS);
 }
 
@@ -282,16 +283,16 @@ static void extend_lease(struct core *c)
 	ha_time until_by[NODES_MAX] = {{0}}, until;
 	node_mask granting = 0;
 
-	if (!c->lease_valid)
+	if (!c->lease.valid)
 		return;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		until_by[n] = c->peers[n].lease_until;
 	until = quorum_until(c, until_by, &granting);
-	c->lease_until = ha_time_max(c->lease_until, until);
-	c->quorum_until = ha_time_max(c->quorum_until, until);
+	c->lease.until = ha_time_max(c->lease.until, until);
+	c->lease.quorum_until = ha_time_max(c->lease.quorum_until, until);
 	if (needs_half(c))
 		extend_by_half(c, until_by);
-	c->lease_until = ha_time_min(c->lease_until, alone_lease_limit(c));
+	c->lease.until = ha_time_min(c->lease.until, alone_lease_limit(c));
 	judge_half(c);
 }
 
@@ -301,10 +302,10 @@ static void extend_lease(struct core *c)
  */
 void lease_kernel_heard(struct core *c, const struct core_event *event, uint64_t elapsed_us)
 {
-	bool over = ha_time_reached(c->lease_until, c->now);
-	uint64_t over_us = ha_time_since(c->now, c->lease_until);
+	bool over = ha_time_reached(c->lease.until, c->now);
+	uint64_t over_us = ha_time_since(c->now, c->lease.until);
 
-	if (!c->lease_valid || event->kernel.lease != c->lease_number)
+	if (!c->lease.valid || event->kernel.lease != c->lease.number)
 		return;
 	if (event->kernel.refused_epoch) { /* a newer view has gone on without us (K5) */
 		lease_refused(c, event->kernel.refused_by, event->kernel.refused_epoch);
@@ -317,7 +318,7 @@ void lease_kernel_heard(struct core *c, const struct core_event *event, uint64_t
 			p->lease_until = ha_time_max(p->lease_until, event->kernel.until[n]);
 	}
 	extend_lease(c);
-	if (!over || core_sleeps(c) || ha_time_reached(c->lease_until, c->now))
+	if (!over || core_sleeps(c) || ha_time_reached(c->lease.until, c->now))
 		return;
 	core_say(c, EVENT_LEASE_KEPT, NODE_NONE, elapsed_us, over_us, still_granting(c));
 }
@@ -330,7 +331,7 @@ static ha_time word(const struct core *c)
 {
 	ha_time site = c->cfg.site_lease_us ? site_until(c) : HA_TIME_ZERO;
 
-	return ha_time_before(c->now, site) ? ha_time_min(site, c->lease_until) : c->lease_until;
+	return ha_time_before(c->now, site) ? ha_time_min(site, c->lease.until) : c->lease.until;
 }
 
 /* The drivers, and the kernel (rule K2), follow each change. */
@@ -338,16 +339,18 @@ static void tell_lease(struct core *c)
 {
 	uint64_t installed = own(c)->installed.epoch;
 
-	if (c->lease_said.until.us == word(c).us && c->lease_said.number == c->lease_number &&
-	    c->lease_said.epoch == own(c)->lease_epoch && c->lease_said.installed == installed)
+	if (c->lease.reported.until.us == word(c).us &&
+	    c->lease.reported.number == c->lease.number &&
+	    c->lease.reported.epoch == own(c)->lease_epoch &&
+	    c->lease.reported.installed == installed)
 		return;
-	c->lease_said.until = word(c);
-	c->lease_said.number = c->lease_number;
-	c->lease_said.epoch = own(c)->lease_epoch;
-	c->lease_said.installed = installed;
+	c->lease.reported.until = word(c);
+	c->lease.reported.number = c->lease.number;
+	c->lease.reported.epoch = own(c)->lease_epoch;
+	c->lease.reported.installed = installed;
 	struct core_action *a = core_act(c, CORE_ACTION_LEASE);
-	a->lease.until = c->lease_said.until;
-	a->lease.number = c->lease_number;
+	a->lease.until = c->lease.reported.until;
+	a->lease.number = c->lease.number;
 	a->lease.epoch = own(c)->lease_epoch;
 	a->lease.installed = installed;
 }

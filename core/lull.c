@@ -34,17 +34,18 @@ static node_mask first_offer(const struct core *c)
 
 bool lull_paces(const struct core *c)
 {
-	return node_mask_has(c->lull.pacers, c->self);
+	return node_mask_has(c->offload.pacers, c->self);
 }
 
 bool core_sleeps(const struct core *c)
 {
-	return c->lull.on && !lull_paces(c);
+	return c->offload.on && !lull_paces(c);
 }
 
 node_mask core_paced_by(const struct core *c)
 {
-	node_mask pacers = c->lull.pacers || !c->cfg.lull_us ? c->lull.pacers : first_offer(c);
+	node_mask pacers =
+		c->offload.pacers || !c->cfg.lull_us ? c->offload.pacers : first_offer(c);
 
 	return node_mask_has(pacers, c->self) ? 0 : pacers;
 }
@@ -108,7 +109,7 @@ static ha_time alarm_at(const struct core *c, node_mask pacers)
 	unsigned int n;
 
 	node_mask_for_each (n, pacers)
-		oldest = ha_time_min(oldest, c->lull.paced[n]);
+		oldest = ha_time_min(oldest, c->offload.paced[n]);
 	return ha_time_add(oldest, lull_late_us(c));
 }
 
@@ -120,22 +121,23 @@ uint64_t lull_advance(struct core *c, const struct core_event *event, uint64_t e
 	unsigned int n;
 
 	for (n = 0; event->type == CORE_EVENT_KERNEL && n < LULL_NODES_MAX; n++)
-		c->lull.paced[n] = ha_time_min(event->kernel.paced[n], c->now);
+		c->offload.paced[n] = ha_time_min(event->kernel.paced[n], c->now);
 	if (!core_sleeps(c))
 		return elapsed_us;
 	node_mask_for_each (n, others(c)) {
 		struct peer *p = &c->peers[n];
-		uint64_t us = ha_time_since(c->now, c->lull.paced[n]);
+		uint64_t us = ha_time_since(c->now, c->offload.paced[n]);
 
 		us = us < lull_late_us(c) ? us : lull_late_us(c);
-		p->silence_us = node_mask_has(c->lull.pacers, n) ? us : 0;
+		p->silence_us = node_mask_has(c->offload.pacers, n) ? us : 0;
 		for (uint8_t k = 0; k < c->cfg.n_links; k++)
 			if (p->paths & 1U << k)
 				p->link_silence_us[k] = p->silence_us;
 	}
-	overslept_us = ha_time_since(c->now, ha_time_min(alarm_at(c, c->lull.pacers), stale_at(c)));
+	overslept_us =
+		ha_time_since(c->now, ha_time_min(alarm_at(c, c->offload.pacers), stale_at(c)));
 	/* Rule D3: as late as a step that comes two intervals after the last beat. */
-	c->resumed |= lull_late_us(c) + overslept_us > 2 * c->cfg.interval_us;
+	c->node.input_missed |= lull_late_us(c) + overslept_us > 2 * c->cfg.interval_us;
 	return overslept_us < elapsed_us ? overslept_us : elapsed_us;
 }
 
@@ -143,7 +145,7 @@ uint64_t lull_advance(struct core *c, const struct core_event *event, uint64_t e
 
 bool lull_asks(const struct core *c, unsigned int node)
 {
-	return c->lull.pacers || node_mask_has(c->lull.owed, node);
+	return c->offload.pacers || node_mask_has(c->offload.owed, node);
 }
 
 /* Rule K20: for a pacer the answer stands for the vector. */
@@ -153,11 +155,12 @@ void lull_answered(struct core *c, const struct core_event *event, uint64_t sile
 	struct peer *p = &c->peers[a->from];
 	uint64_t *link_us = &p->link_silence_us[event->probe.link];
 
-	if (node_mask_has(c->lull.owed, a->from) && ha_time_reached(c->lull.since, a->stamp)) {
-		c->lull.owed &= ~node_bit(a->from);
-		c->lull.grants_due = true;
+	if (node_mask_has(c->offload.owed, a->from) &&
+	    ha_time_reached(c->offload.since, a->stamp)) {
+		c->offload.owed &= ~node_bit(a->from);
+		c->offload.grants_due = true;
 	}
-	if (!lull_paces(c) || offer_of(c, a->from) != c->lull.pacers || a->gone || !a->grant ||
+	if (!lull_paces(c) || offer_of(c, a->from) != c->offload.pacers || a->gone || !a->grant ||
 	    !a->leased || a->from_incarnation != p->head.incarnation ||
 	    (!lull_may_sleep(c, a->from) && a->age_us >= lull_late_us(c)))
 		return;
@@ -224,9 +227,10 @@ static bool is_settled(const struct core *c)
 	const struct vector_head *h = own(c);
 
 	return h->mode == NODE_MODE_ONLINE && h->installed.members == core_all(c) &&
-	       h->wanted == core_all(c) && c->lease_valid && h->lease_epoch == h->promised &&
-	       !c->n_queue && !h->pending_hash && c->ratio == 1 && c->cluster.ratio <= 1 &&
-	       !c->cluster.regroups && ha_time_since(c->now, c->stirred) >= c->cfg.timeout_us;
+	       h->wanted == core_all(c) && c->lease.valid && h->lease_epoch == h->promised &&
+	       !c->requests.n_queued && !h->pending_hash && c->ratio.applied == 1 &&
+	       c->desired.cluster.ratio <= 1 && !c->desired.cluster.regroups &&
+	       ha_time_since(c->now, c->heartbeat.changed_at) >= c->cfg.timeout_us;
 }
 
 static bool is_quiet(struct core *c)
@@ -261,7 +265,7 @@ static bool answers_are_prompt(const struct core *c)
 /* The first pacer waits longest, so that all have been awake for a timeout when he offers it. */
 static void offer(struct core *c)
 {
-	uint64_t awake_us = ha_time_since(c->now, c->lull.since);
+	uint64_t awake_us = ha_time_since(c->now, c->offload.since);
 	node_mask pacers;
 
 	if (awake_us < c->cfg.timeout_us || !is_quiet(c) || !answers_are_prompt(c))
@@ -272,9 +276,9 @@ static void offer(struct core *c)
 		return;
 	if (!node_mask_has(pacers, c->self) && ha_time_reached(alarm_at(c, pacers), c->now))
 		return; /* our kernel would not ring */
-	c->lull.pacers = pacers;
-	c->lull.owed = 0;
-	c->lull.since = c->now;
+	c->offload.pacers = pacers;
+	c->offload.owed = 0;
+	c->offload.since = c->now;
 	todo(c, TODO_SEND);
 }
 
@@ -283,7 +287,7 @@ static bool all_offer(const struct core *c)
 	unsigned int n;
 
 	node_mask_for_each (n, others(c)) {
-		if (offer_of(c, n) != c->lull.pacers)
+		if (offer_of(c, n) != c->offload.pacers)
 			return false;
 	}
 	return true;
@@ -293,33 +297,33 @@ void lull_end(struct core *c)
 {
 	if (core_sleeps(c)) {
 		/* a beat now, and the next one half an interval later */
-		c->next_beat = (ha_time){c->now.us - c->cfg.interval_us / 2};
-		c->lull.owed = c->lull.pacers;
+		c->heartbeat.next_at = (ha_time){c->now.us - c->cfg.interval_us / 2};
+		c->offload.owed = c->offload.pacers;
 	}
-	c->lull.on = false;
-	c->lull.pacers = 0;
-	c->lull.since = c->now;
+	c->offload.on = false;
+	c->offload.pacers = 0;
+	c->offload.since = c->now;
 	todo(c, TODO_SEND);
 }
 
 void lull_step(struct core *c)
 {
-	if (!c->lull.pacers)
+	if (!c->offload.pacers)
 		offer(c);
-	if (!c->lull.pacers)
+	if (!c->offload.pacers)
 		return;
 	bool all = all_offer(c);
-	bool waits = !c->lull.on && ha_time_since(c->now, c->lull.since) < c->cfg.timeout_us;
+	bool waits = !c->offload.on && ha_time_since(c->now, c->offload.since) < c->cfg.timeout_us;
 
 	if (is_quiet(c) && (all || waits))
-		c->lull.on = all;
+		c->offload.on = all;
 	else
 		lull_end(c);
 }
 
 ha_time lull_deadline(const struct core *c)
 {
-	if (!c->lull.on)
+	if (!c->offload.on)
 		return HA_TIME_NEVER;
 	return lull_paces(c) ? ha_time_min(late_at(c), stale_at(c)) : stale_at(c);
 }

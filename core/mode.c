@@ -10,22 +10,22 @@
 
 static bool stop_was_answered(const struct core *c)
 {
-	const struct node_intent *row = &c->node_intents[c->self];
+	const struct node_intent *row = &c->desired.nodes[c->self];
 	const struct request_id *id = &row->request;
 
 	if (!row->version.epoch || row->incarnation != own(c)->incarnation || !id->number ||
 	    id->node >= c->cfg.n_nodes)
 		return true;
 	if (is_self(c, id->node))
-		return !c->n_queue || !request_is(&c->queue[0].request.id, id);
+		return !c->requests.n_queued || !request_is(&c->requests.queue[0].request.id, id);
 	return !c->peers[id->node].heard || !request_is(&c->peers[id->node].head.request.id, id);
 }
 
 static bool cleaning(const struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++)
-		if (c->resources[i].state == RESOURCE_UNKNOWN ||
-		    c->resources[i].state == RESOURCE_STOPPING)
+		if (c->groups.resources[i].state == RESOURCE_UNKNOWN ||
+		    c->groups.resources[i].state == RESOURCE_STOPPING)
 			return true;
 	return false;
 }
@@ -39,7 +39,7 @@ static bool stop_is_known(const struct core *c)
 
 		if (!is_self(c, n) && p->heard && !p->stalled &&
 		    (e->incarnation != own(c)->incarnation || !alone_may_announce_stop(c) ||
-		     !ha_time_before(c->stopped_at, e->stamp)))
+		     !ha_time_before(c->node.stopped_at, e->stamp)))
 			return false;
 	}
 	return true;
@@ -53,9 +53,9 @@ static void set_mode(struct core *c, enum node_mode mode)
 
 static bool told_to_leave(const struct core *c)
 {
-	const struct node_intent *row = &c->node_intents[c->self];
+	const struct node_intent *row = &c->desired.nodes[c->self];
 
-	return c->leave || c->stop_service ||
+	return c->node.leave_requested || c->node.stop_latched ||
 	       (row->version.epoch && row->incarnation == own(c)->incarnation &&
 		row->wanted == WANTED_OFFLINE);
 }
@@ -66,10 +66,11 @@ static bool stop_has_failed(const struct core *c)
 	if (mode_holds_nothing(c))
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups[g].state != GROUP_OFFLINE && c->groups[g].state != GROUP_STOP_FAILED)
+		if (c->groups.entries[g].state != GROUP_OFFLINE &&
+		    c->groups.entries[g].state != GROUP_STOP_FAILED)
 			return false;
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++)
-		if (c->resources[i].operation)
+		if (c->groups.resources[i].operation)
 			return false;
 	return true;
 }
@@ -79,46 +80,47 @@ static bool stop_was_told(const struct core *c)
 {
 	return own(c)->mode == NODE_MODE_STOPPED &&
 	       ((stop_is_known(c) && hold_is_given_back(c) && !alone_stop_mark_is_pending(c)) ||
-		!c->ready || ha_time_since(c->now, c->stopped_at) >= 2 * c->cfg.timeout_us);
+		!c->node.incarnation_stored ||
+		ha_time_since(c->now, c->node.stopped_at) >= 2 * c->cfg.timeout_us);
 }
 
 /* Rule O2: the row that told this node to leave tells what follows. */
 static void take_power_row(struct core *c)
 {
-	const struct node_intent *row = &c->node_intents[c->self];
+	const struct node_intent *row = &c->desired.nodes[c->self];
 
-	if (c->power != FINAL_NONE || !row->version.epoch ||
+	if (c->node.power_action != FINAL_NONE || !row->version.epoch ||
 	    row->incarnation != own(c)->incarnation || row->wanted != WANTED_OFFLINE ||
 	    row->power == POWER_NONE)
 		return;
-	c->power = row->power == POWER_REBOOT ? FINAL_REBOOT : FINAL_SHUTDOWN;
-	c->power_origin = (struct final_origin){UINT16_MAX, UINT16_MAX, UINT16_MAX};
+	c->node.power_action = row->power == POWER_REBOOT ? FINAL_REBOOT : FINAL_SHUTDOWN;
+	c->node.power_origin = (struct final_origin){UINT16_MAX, UINT16_MAX, UINT16_MAX};
 }
 
 static void power_step(struct core *c)
 {
 	take_power_row(c);
-	if (c->power == FINAL_NONE || c->power_given)
+	if (c->node.power_action == FINAL_NONE || c->node.power_issued)
 		return;
 	if (!stop_was_told(c) && !(own(c)->mode == NODE_MODE_STOPPING && stop_has_failed(c)))
 		return;
-	c->power_given = true;
-	if (c->power_origin.group == UINT16_MAX && c->power_origin.monitor == UINT16_MAX)
+	c->node.power_issued = true;
+	if (c->node.power_origin.group == UINT16_MAX && c->node.power_origin.monitor == UINT16_MAX)
 		core_say(c, EVENT_NODE_POWER, c->self,
-			 c->power == FINAL_REBOOT ? POWER_REBOOT : POWER_SHUTDOWN);
-	final_give_power(c, c->power, &c->power_origin);
+			 c->node.power_action == FINAL_REBOOT ? POWER_REBOOT : POWER_SHUTDOWN);
+	final_give_power(c, c->node.power_action, &c->node.power_origin);
 }
 
 static void stopping(struct core *c)
 {
 	set_mode(c, NODE_MODE_STOPPING);
-	c->stopping_since = c->now;
+	c->node.stopping_since = c->now;
 }
 
 /* Who ordered this node to stop should hear "accepted" before the view that accepts it is gone. */
 static ha_time answer_until(const struct core *c)
 {
-	return ha_time_add(c->stopping_since, c->cfg.request_timeout_us);
+	return ha_time_add(c->node.stopping_since, c->cfg.request_timeout_us);
 }
 
 static bool has_groups(const struct core *c, unsigned int node)
@@ -139,7 +141,7 @@ static bool has_groups(const struct core *c, unsigned int node)
  */
 static bool is_needed(const struct core *c)
 {
-	bool may_follow = ha_time_since(c->now, c->stopping_since) < 2 * c->cfg.timeout_us;
+	bool may_follow = ha_time_since(c->now, c->node.stopping_since) < 2 * c->cfg.timeout_us;
 	node_mask staying = 0, busy = 0;
 	unsigned int n;
 
@@ -155,21 +157,21 @@ static bool is_needed(const struct core *c)
 
 static bool is_answered(const struct core *c)
 {
-	return c->leave || c->stop_service || !own(c)->installed.epoch || stop_was_answered(c) ||
-	       ha_time_reached(answer_until(c), c->now);
+	return c->node.leave_requested || c->node.stop_latched || !own(c)->installed.epoch ||
+	       stop_was_answered(c) || ha_time_reached(answer_until(c), c->now);
 }
 
 /* Rule A12: the lease of a peer without an arbiter ends if this node stops and cannot say so. */
 static bool waits_for_stop_mark(const struct core *c)
 {
-	return c->cfg.arbiter && c->ready && alone_receives_peer(c) &&
+	return c->cfg.arbiter && c->node.incarnation_stored && alone_receives_peer(c) &&
 	       !alone_may_announce_stop(c) && !own(c)->store_failed &&
 	       !ha_time_reached(answer_until(c), c->now);
 }
 
 static bool may_stop(const struct core *c)
 {
-	return is_answered(c) && !waits_for_stop_mark(c) && !(c->lease_valid && is_needed(c));
+	return is_answered(c) && !waits_for_stop_mark(c) && !(c->lease.valid && is_needed(c));
 }
 
 ha_time mode_deadline(const struct core *c)
@@ -180,20 +182,20 @@ ha_time mode_deadline(const struct core *c)
 
 void mode_step(struct core *c)
 {
-	if (own(c)->mode == NODE_MODE_STARTING && c->ready && !cleaning(c))
+	if (own(c)->mode == NODE_MODE_STARTING && c->node.incarnation_stored && !cleaning(c))
 		set_mode(c, NODE_MODE_ONLINE);
 	if ((own(c)->mode == NODE_MODE_ONLINE || own(c)->mode == NODE_MODE_STARTING) &&
 	    told_to_leave(c))
 		stopping(c);
 	if (own(c)->mode == NODE_MODE_STOPPING && mode_holds_nothing(c) && may_stop(c)) {
 		set_mode(c, NODE_MODE_STOPPED);
-		c->stopped_at = c->now;
+		c->node.stopped_at = c->now;
 		lease_end(c);
 		core_say(c, EVENT_AGENT_STOPPED, c->self, own(c)->incarnation);
 	}
 	power_step(c);
-	if (c->leave && !c->left && stop_was_told(c)) {
-		c->left = true;
+	if (c->node.leave_requested && !c->node.left_reported && stop_was_told(c)) {
+		c->node.left_reported = true;
 		(void)core_act(c, CORE_ACTION_LEFT);
 	}
 }
@@ -201,10 +203,10 @@ void mode_step(struct core *c)
 /* This node stays after all: nobody counts on its leaving before it has said STOPPED. */
 void mode_stay(struct core *c)
 {
-	if (own(c)->mode != NODE_MODE_STOPPING || c->leave || c->power_given)
+	if (own(c)->mode != NODE_MODE_STOPPING || c->node.leave_requested || c->node.power_issued)
 		return;
-	c->stop_service = false;
-	c->power = FINAL_NONE;
+	c->node.stop_latched = false;
+	c->node.power_action = FINAL_NONE;
 	set_mode(c, NODE_MODE_ONLINE);
 	core_say(c, EVENT_NODE_STAYS, c->self);
 }
@@ -214,11 +216,11 @@ void mode_restart(struct core *c)
 {
 	own(c)->incarnation++;
 	view_heard(c, c->self, true);
-	c->sequence = 0;
-	c->ready = false;
-	c->stop_service = c->power_given = false;
-	c->stopped_life = 0;
-	c->power = FINAL_NONE;
+	c->heartbeat.sequence = 0;
+	c->node.incarnation_stored = false;
+	c->node.stop_latched = c->node.power_issued = false;
+	c->node.stopped_incarnation = 0;
+	c->node.power_action = FINAL_NONE;
 	own(c)->mode = NODE_MODE_STARTING;
 	todo(c, TODO_PERSIST);
 	todo(c, TODO_AGAIN);

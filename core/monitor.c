@@ -13,27 +13,28 @@
 static bool target_active(const struct core *c, const struct core_monitor_config *cfg)
 {
 	if (cfg->active_resource != UINT16_MAX) {
-		const struct resource *r = &c->resources[cfg->active_resource];
+		const struct resource *r = &c->groups.resources[cfg->active_resource];
 		uint16_t group = c->cfg.resources[cfg->active_resource].group;
 
 		return r->state == RESOURCE_ONLINE && !r->stop && !r->restart &&
-		       c->groups[group].run;
+		       c->groups.entries[group].run;
 	}
 	if (cfg->active_group != UINT16_MAX)
-		return c->groups[cfg->active_group].state == GROUP_ONLINE &&
+		return c->groups.entries[cfg->active_group].state == GROUP_ONLINE &&
 		       !copies_away(c, cfg->active_group);
 	return true;
 }
 
 static bool is_suspended(const struct core *c, uint16_t monitor)
 {
-	return node_mask_has(c->monitor_intents[monitor].suspended, c->self);
+	return node_mask_has(c->desired.monitors[monitor].suspended, c->self);
 }
 
 static bool should_run(const struct core *c, uint16_t monitor)
 {
-	return own(c)->mode == NODE_MODE_ONLINE && c->ready && !is_suspended(c, monitor) &&
-	       target_active(c, &c->cfg.monitors[monitor]) && !recover_pauses(c, monitor);
+	return own(c)->mode == NODE_MODE_ONLINE && c->node.incarnation_stored &&
+	       !is_suspended(c, monitor) && target_active(c, &c->cfg.monitors[monitor]) &&
+	       !recover_pauses(c, monitor);
 }
 
 static void clear_counters(struct monitor *m)
@@ -45,7 +46,7 @@ static void clear_counters(struct monitor *m)
 
 static void update_suspended(struct core *c, uint16_t monitor)
 {
-	struct monitor *m = &c->monitors[monitor];
+	struct monitor *m = &c->monitors.entries[monitor];
 	bool suspended = is_suspended(c, monitor);
 
 	if (suspended == m->suspended)
@@ -58,9 +59,9 @@ static void update_suspended(struct core *c, uint16_t monitor)
 
 static void update_run(struct core *c, uint16_t monitor)
 {
-	struct monitor *m = &c->monitors[monitor];
+	struct monitor *m = &c->monitors.entries[monitor];
 	bool run = should_run(c, monitor);
-	bool failing = node_mask_has(c->monitor_intents[monitor].failing, c->self);
+	bool failing = node_mask_has(c->desired.monitors[monitor].failing, c->self);
 
 	update_suspended(c, monitor);
 	if (failing != m->failing)
@@ -97,17 +98,17 @@ static bool is_doubted(const struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
 
-	if (!cfg->gate || !c->monitors[monitor].untried)
+	if (!cfg->gate || !c->monitors.entries[monitor].untried)
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups[g].run && (cfg->gated == UINT16_MAX || cfg->gated == g))
+		if (c->groups.entries[g].run && (cfg->gated == UINT16_MAX || cfg->gated == g))
 			return true;
 	return false;
 }
 
 static uint8_t status(const struct core *c, uint16_t monitor)
 {
-	uint8_t verdict = c->monitors[monitor].verdict;
+	uint8_t verdict = c->monitors.entries[monitor].verdict;
 
 	if (!is_here(c, monitor))
 		return MONITOR_UNUSED;
@@ -124,7 +125,8 @@ static void say_verdict(struct core *c, uint16_t monitor, uint8_t verdict, const
 		[MONITOR_CAUTION] = EVENT_MONITOR_CAUTION,
 		[MONITOR_ERROR] = EVENT_MONITOR_ERROR,
 	};
-	core_say_text(monitor_say(c, ids[verdict], monitor, c->monitors[monitor].verdict), text);
+	core_say_text(monitor_say(c, ids[verdict], monitor, c->monitors.entries[monitor].verdict),
+		      text);
 }
 
 void monitor_verdict(struct core *c, const struct core_event *event)
@@ -133,10 +135,10 @@ void monitor_verdict(struct core *c, const struct core_event *event)
 	uint8_t verdict = event->monitor.status;
 	struct monitor *m;
 
-	if (i >= c->cfg.n_monitors || !c->monitors[i].run ||
+	if (i >= c->cfg.n_monitors || !c->monitors.entries[i].run ||
 	    (verdict != MONITOR_NORMAL && verdict != MONITOR_CAUTION && verdict != MONITOR_ERROR))
 		return; /* said before it was told to stop */
-	m = &c->monitors[i];
+	m = &c->monitors.entries[i];
 	if (verdict != m->verdict || !m->said)
 		say_verdict(c, i, verdict, event->monitor.text);
 	m->said = true;
@@ -155,7 +157,7 @@ void monitor_verdict(struct core *c, const struct core_event *event)
  */
 static void forget(struct core *c, uint16_t monitor)
 {
-	struct monitor *m = &c->monitors[monitor];
+	struct monitor *m = &c->monitors.entries[monitor];
 	ha_time at;
 
 	if (!m->run || m->verdict != MONITOR_NORMAL || !c->cfg.failure_expiry_us ||
@@ -163,7 +165,7 @@ static void forget(struct core *c, uint16_t monitor)
 		return;
 	at = ha_time_add(m->normal_since, c->cfg.failure_expiry_us);
 	if (!ha_time_reached(at, c->now)) {
-		c->monitors_deadline = ha_time_min(c->monitors_deadline, at);
+		c->monitors.deadline = ha_time_min(c->monitors.deadline, at);
 		return;
 	}
 	monitor_say(c, EVENT_MONITOR_FORGOT, monitor, m->restarts, m->failovers);
@@ -173,11 +175,11 @@ static void forget(struct core *c, uint16_t monitor)
 /* Rule G20: the monitor that sent the group away is well again, so the group's mark here ends. */
 static void forgive(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 
 	if (!place_failed(c, group, c->self) || !g->failed_by || g->state != GROUP_OFFLINE ||
-	    c->intents[group].owner == c->self ||
-	    c->monitors[g->failed_by - 1].verdict != MONITOR_NORMAL)
+	    c->desired.groups[group].owner == c->self ||
+	    c->monitors.entries[g->failed_by - 1].verdict != MONITOR_NORMAL)
 		return;
 	g->failed_attempt = c->peers[c->self].groups[group].failed_attempt = 0;
 	todo(c, TODO_GROUPS | TODO_PLACE | TODO_AGAIN);
@@ -188,7 +190,7 @@ static void forgive(struct core *c, uint16_t group)
 static void publish(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
-		const struct monitor *m = &c->monitors[i];
+		const struct monitor *m = &c->monitors.entries[i];
 		struct monitor_actual *told = &c->peers[c->self].monitors[i];
 		struct monitor_actual a = {.status = status(c, i),
 					   .restarts = m->restarts,
@@ -224,9 +226,9 @@ static bool find_errors(struct core *c)
 		error |= on;
 		critical |= c->cfg.monitors[i].critical ? on : 0;
 	}
-	changed = error != c->error_on || critical != c->critical_on;
-	c->error_on = error;
-	c->critical_on = critical;
+	changed = error != c->monitors.error_on || critical != c->monitors.critical_on;
+	c->monitors.error_on = error;
+	c->monitors.critical_on = critical;
 	return changed;
 }
 
@@ -246,7 +248,7 @@ static bool find_gates(struct core *c)
 		unchecked[g] |= where(c, i, MONITOR_OFFLINE);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
-		struct group *g = &c->groups[i];
+		struct group *g = &c->groups.entries[i];
 		const struct group former = *g;
 
 		g->shut = shut[i] | shut[GROUPS_MAX];
@@ -275,7 +277,7 @@ static bool find_preferences(struct core *c)
 		unsure[g] |= where(c, i, MONITOR_OFFLINE);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
-		struct group *g = &c->groups[i];
+		struct group *g = &c->groups.entries[i];
 
 		for (n = 0; n < c->cfg.n_nodes; n++) {
 			uint16_t sum = (uint16_t)(against[i][n] + against[GROUPS_MAX][n]);
@@ -291,7 +293,7 @@ static bool find_preferences(struct core *c)
 
 void monitor_step(struct core *c)
 {
-	c->monitors_deadline = HA_TIME_NEVER;
+	c->monitors.deadline = HA_TIME_NEVER;
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
 		if (is_here(c, i))
 			update_run(c, i);
@@ -314,7 +316,7 @@ void monitor_step(struct core *c)
 
 uint8_t monitor_request(struct core *c, const struct request *r)
 {
-	struct monitor_intent *row = &c->monitor_intents[r->object];
+	struct monitor_intent *row = &c->desired.monitors[r->object];
 	node_mask all = c->cfg.monitors[r->object].nodes;
 	node_mask nodes = r->target == NODE_NONE ? all : node_bit(r->target);
 	bool dummy = r->kind == REQUEST_MONITOR_FAIL || r->kind == REQUEST_MONITOR_UNFAIL;
@@ -336,7 +338,7 @@ uint8_t monitor_request(struct core *c, const struct request *r)
 bool monitor_written(const struct core *c, const struct request *r)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
-		if (request_is(&c->monitor_intents[i].request, &r->id))
+		if (request_is(&c->desired.monitors[i].request, &r->id))
 			return true;
 	return false;
 }
@@ -351,9 +353,9 @@ bool monitor_merge(struct core *c, const struct vector *v)
 		unsigned int m = v->first_monitor + i;
 
 		if (m >= c->cfg.n_monitors || !lease_row_is_newer(c, v->head.node, &row->version,
-								  &c->monitor_intents[m].version))
+								  &c->desired.monitors[m].version))
 			continue;
-		c->monitor_intents[m] = *row;
+		c->desired.monitors[m] = *row;
 		changed = true;
 	}
 	return changed;
@@ -362,8 +364,8 @@ bool monitor_merge(struct core *c, const struct vector *v)
 void monitor_reaffirm(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
-		if (c->monitor_intents[i].version.epoch)
-			c->monitor_intents[i].version = intent_next_version(c);
+		if (c->desired.monitors[i].version.epoch)
+			c->desired.monitors[i].version = intent_next_version(c);
 }
 
 /* ---- queries ---- */
@@ -387,7 +389,7 @@ static uint8_t over_all(const struct core_monitor_info *info, uint8_t n_nodes)
 
 void core_monitor_info(const struct core *c, uint16_t monitor, struct core_monitor_info *ret)
 {
-	*ret = (struct core_monitor_info){.intent = c->monitor_intents[monitor]};
+	*ret = (struct core_monitor_info){.intent = c->desired.monitors[monitor]};
 	for (uint8_t n = 0; n < NODES_MAX; n++) {
 		bool known = is_self(c, n) || node_mask_has(own(c)->installed.members, n);
 

@@ -20,7 +20,7 @@ static bool damper_allows(struct core *c, struct damper *d)
 		d->doublings = 0;
 	if (ha_time_since(c->now, d->at) >= wait_us)
 		return true;
-	c->place_deadline = ha_time_min(c->place_deadline, ha_time_add(d->at, wait_us));
+	c->placement.deadline = ha_time_min(c->placement.deadline, ha_time_add(d->at, wait_us));
 	return false;
 }
 
@@ -33,7 +33,7 @@ static void damper_note(const struct core *c, struct damper *d)
 /* The group runs where it belongs, and only there: it could be given to another node at once. */
 static bool can_go(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	unsigned int n;
 
 	if (core_any_stalled(c) || core_suspended(c) || row->wanted != WANTED_ONLINE ||
@@ -54,7 +54,7 @@ static bool can_go(const struct core *c, uint16_t group)
  */
 static bool is_counted(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	uint8_t limit = c->cfg.groups[group].failover_limit;
 	bool monitored = row->cause == CAUSE_GATE || row->cause == CAUSE_MONITOR;
 
@@ -65,7 +65,7 @@ static bool is_counted(const struct core *c, uint16_t group)
 static bool team_can_go(const struct core *c, uint16_t group, bool back)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		const struct group_intent *row = &c->intents[g];
+		const struct group_intent *row = &c->desired.groups[g];
 
 		if (!team_has(c, group, g))
 			continue;
@@ -101,8 +101,8 @@ static uint64_t lag_us(const struct core *c, unsigned int node)
  */
 static bool move_where_preferred(struct core *c, uint16_t group)
 {
-	struct group_intent *row = &c->intents[group];
-	struct group *g = &c->groups[group];
+	struct group_intent *row = &c->desired.groups[group];
+	struct group *g = &c->groups.entries[group];
 	uint8_t target = place_preferred(c, group, row->owner);
 	ha_time at;
 
@@ -114,7 +114,7 @@ static bool move_where_preferred(struct core *c, uint16_t group)
 		g->worse_since = c->now;
 	at = ha_time_add(g->worse_since, lag_us(c, row->owner));
 	if (!ha_time_reached(at, c->now)) {
-		c->place_deadline = ha_time_min(c->place_deadline, at);
+		c->placement.deadline = ha_time_min(c->placement.deadline, at);
 		return false;
 	}
 	g->worse_since = HA_TIME_ZERO;
@@ -128,13 +128,13 @@ static bool move_where_preferred(struct core *c, uint16_t group)
  * reached may move to a node that its monitors prefer. */
 bool move_where_reached(struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	uint8_t target;
 	uint16_t other;
 
 	if (!can_go(c, group) || !team_can_go(c, group, false) ||
 	    wait_block(c, group, &other) != GROUP_BLOCK_NONE) {
-		c->groups[group].worse_since = HA_TIME_ZERO;
+		c->groups.entries[group].worse_since = HA_TIME_ZERO;
 		return false;
 	}
 	if (c->peers[row->owner].groups[group].obstacle != OBSTACLE_LINK)
@@ -149,9 +149,9 @@ bool move_where_reached(struct core *c, uint16_t group)
  */
 bool move_back(struct core *c, uint16_t group)
 {
-	struct damper *returns = &c->groups[group].returns;
-	bool link = c->intents[group].cause == CAUSE_LINK;
-	ha_time settled = ha_time_add(c->installed_at, c->cfg.timeout_us);
+	struct damper *returns = &c->groups.entries[group].returns;
+	bool link = c->desired.groups[group].cause == CAUSE_LINK;
+	ha_time settled = ha_time_add(c->membership.installed_at, c->cfg.timeout_us);
 	uint8_t target;
 
 	if (!c->cfg.groups[group].failback || !can_go(c, group) || !team_can_go(c, group, true))
@@ -160,7 +160,7 @@ bool move_back(struct core *c, uint16_t group)
 	if (target == NODE_NONE)
 		return false;
 	if (!ha_time_reached(settled, c->now)) {
-		c->place_deadline = ha_time_min(c->place_deadline, settled);
+		c->placement.deadline = ha_time_min(c->placement.deadline, settled);
 		return false;
 	}
 	if (link && !damper_allows(c, returns))
@@ -178,14 +178,15 @@ bool move_back(struct core *c, uint16_t group)
 bool move_together(struct core *c, uint16_t group)
 {
 	const struct core_group_config *cfg = &c->cfg.groups[group];
-	struct damper *pulls = &c->groups[group].pulls;
+	struct damper *pulls = &c->groups.entries[group].pulls;
 	bool failed = place_failed_on(c, group);
 	uint8_t target;
 
-	if (c->groups[group].retries) /* it has failed everywhere: once is enough for the others */
+	if (c->groups.entries[group]
+		    .retries) /* it has failed everywhere: once is enough for the others */
 		return false;
 	for (uint8_t i = 0; i < cfg->n_start_after; i++)
-		if (c->intents[cfg->start_after[i]].owner == NODE_NONE)
+		if (c->desired.groups[cfg->start_after[i]].owner == NODE_NONE)
 			return false; /* it is waited for */
 	if (!cfg->start_same_node || !team_can_go(c, group, false))
 		return false;

@@ -7,7 +7,7 @@
 
 static void say_change(struct core *c, const struct cluster_intent *former)
 {
-	const struct cluster_intent *row = &c->cluster;
+	const struct cluster_intent *row = &c->desired.cluster;
 
 	if (row->mode != former->mode)
 		core_say(c,
@@ -17,19 +17,19 @@ static void say_change(struct core *c, const struct cluster_intent *former)
 	if (row->config_generation > former->config_generation) {
 		core_say(c, EVENT_CONFIG_AGREED, NODE_NONE, row->config_generation,
 			 row->config_hash);
-		c->agreed_at = c->now;
+		c->reconfig.agreed_at = c->now;
 	}
 }
 
 void operate_merge(struct core *c, uint8_t node, const struct vector_head *h)
 {
-	const struct cluster_intent former = c->cluster, *row = &h->cluster;
+	const struct cluster_intent former = c->desired.cluster, *row = &h->cluster;
 
 	if (row->version.epoch && version_compare(&row->version, &former.version) == 0)
 		ratio_heard(c, h->ratio_left_us);
 	if (!lease_row_is_newer(c, node, &row->version, &former.version))
 		return;
-	c->cluster = *row;
+	c->desired.cluster = *row;
 	if (row->ratio == former.ratio && request_is(&row->request, &former.request))
 		ratio_heard(c, h->ratio_left_us); /* re-affirmed in another view */
 	else
@@ -41,25 +41,25 @@ void operate_merge(struct core *c, uint8_t node, const struct vector_head *h)
 
 void operate_reaffirm(struct core *c)
 {
-	if (c->cluster.version.epoch)
-		c->cluster.version = intent_next_version(c);
+	if (c->desired.cluster.version.epoch)
+		c->desired.cluster.version = intent_next_version(c);
 }
 
 static void begin_row(struct core *c, const struct request *r)
 {
-	c->cluster.version = intent_next_version(c);
-	c->cluster.request = r->id;
+	c->desired.cluster.version = intent_next_version(c);
+	c->desired.cluster.request = r->id;
 }
 
 uint8_t operate_set_mode(struct core *c, const struct request *r)
 {
 	uint8_t mode = r->kind == REQUEST_CLUSTER_SUSPEND ? CLUSTER_SUSPENDED : CLUSTER_RUN;
-	const struct cluster_intent former = c->cluster;
+	const struct cluster_intent former = c->desired.cluster;
 
-	if (c->cluster.mode == mode)
+	if (c->desired.cluster.mode == mode)
 		return ANSWER_NOTHING_TO_DO;
 	begin_row(c, r);
-	c->cluster.mode = mode;
+	c->desired.cluster.mode = mode;
 	say_change(c, &former);
 	intent_changed(c);
 	return ANSWER_NONE;
@@ -67,10 +67,10 @@ uint8_t operate_set_mode(struct core *c, const struct request *r)
 
 uint8_t operate_reset_ratio(struct core *c, const struct request *r)
 {
-	if (c->cluster.ratio <= 1)
+	if (c->desired.cluster.ratio <= 1)
 		return ANSWER_NOTHING_TO_DO;
 	begin_row(c, r);
-	c->cluster.ratio = 1;
+	c->desired.cluster.ratio = 1;
 	intent_changed(c);
 	return ANSWER_NONE;
 }
@@ -82,7 +82,7 @@ uint8_t operate_set_ratio(struct core *c, const struct request *r)
 	if (r->ratio < 2 || r->ratio > RATIO_MAX || r->value == 0 || r->value > RATIO_TIME_MAX_US)
 		return ANSWER_BAD_VALUE;
 	begin_row(c, r);
-	c->cluster.ratio = r->ratio;
+	c->desired.cluster.ratio = r->ratio;
 	ratio_begin(c, r->value);
 	intent_changed(c);
 	return ANSWER_NONE;
@@ -114,14 +114,14 @@ static bool can_regroup(const struct core *c)
 	node_mask members = own(c)->installed.members;
 
 	return core_majority(c, members) &&
-	       !(halves && (core_voters(c) & ~members & ~c->pending_removes)) &&
-	       place_are_out(c, c->pending_removes) &&
-	       (!c->pending_fences || place_are_off(c, core_all(c) & ~members));
+	       !(halves && (core_voters(c) & ~members & ~c->reconfig.removes)) &&
+	       place_are_out(c, c->reconfig.removes) &&
+	       (!c->reconfig.changes_takeover || place_are_off(c, core_all(c) & ~members));
 }
 
 uint8_t operate_set_config(struct core *c, const struct request *r)
 {
-	const struct cluster_intent former = c->cluster;
+	const struct cluster_intent former = c->desired.cluster;
 
 	if (r->value == 0)
 		return ANSWER_BAD_VALUE;
@@ -130,16 +130,16 @@ uint8_t operate_set_config(struct core *c, const struct request *r)
 		return ANSWER_NOTHING_TO_DO;
 	/* all members change to it, or none: each must have checked it (C1); and one after the
 	 * other, or some could miss what others go by (J4) */
-	if (c->cluster.regroups || (c->pending_regroups && !can_regroup(c)) ||
+	if (c->desired.cluster.regroups || (c->reconfig.changes_members && !can_regroup(c)) ||
 	    have_config(c, r->value, true) != own(c)->installed.members)
 		return ANSWER_NOT_READY;
 	begin_row(c, r);
-	if (c->cluster.config_generation < c->cfg.config_generation)
-		c->cluster.config_generation = c->cfg.config_generation;
-	c->cluster.config_generation++;
-	c->cluster.config_hash = r->value;
-	c->cluster.regroups = c->pending_regroups;
-	c->cluster.fences = c->pending_regroups && c->pending_fences;
+	if (c->desired.cluster.config_generation < c->cfg.config_generation)
+		c->desired.cluster.config_generation = c->cfg.config_generation;
+	c->desired.cluster.config_generation++;
+	c->desired.cluster.config_hash = r->value;
+	c->desired.cluster.regroups = c->reconfig.changes_members;
+	c->desired.cluster.fences = c->reconfig.changes_members && c->reconfig.changes_takeover;
 	say_change(c, &former);
 	intent_changed(c);
 	return ANSWER_NONE;
@@ -181,8 +181,8 @@ static bool all_know(const struct core *c)
 {
 	return (own(c)->installed.epoch && rows_durability(c) == DURABLE_EVERYWHERE &&
 		strangers_are_out(c)) ||
-	       ((c->cluster.fences || c->cfg.disk_timeout_us) &&
-		c->all_know == c->cluster.config_generation);
+	       ((c->desired.cluster.fences || c->cfg.disk_timeout_us) &&
+		c->reconfig.durable_generation == c->desired.cluster.config_generation);
 }
 
 /*
@@ -191,11 +191,12 @@ static bool all_know(const struct core *c)
  */
 static bool is_agreed(const struct core *c)
 {
-	if (c->cluster.regroups) /* rule J3 */
-		return (all_know(c) || has_begun(c, c->cluster.config_hash)) &&
+	if (c->desired.cluster.regroups) /* rule J3 */
+		return (all_know(c) || has_begun(c, c->desired.cluster.config_hash)) &&
 		       regroup_is_our_turn(c);
 	return own(c)->durable_digest == own(c)->intent_digest &&
-	       (!is_open(c, &c->cluster.request) || has_begun(c, c->cluster.config_hash));
+	       (!is_open(c, &c->desired.cluster.request) ||
+		has_begun(c, c->desired.cluster.config_hash));
 }
 
 static void tell_ready(struct core *c, uint64_t hash)
@@ -210,16 +211,16 @@ void operate_config_step(struct core *c)
 {
 	const struct cluster_intent *newest = regroup_agreed(c);
 
-	if (c->cluster.regroups && all_know(c))
-		c->all_know = c->cluster.config_generation;
+	if (c->desired.cluster.regroups && all_know(c))
+		c->reconfig.durable_generation = c->desired.cluster.config_generation;
 	if (!newest->config_hash || newest->config_hash == c->cfg.config_hash ||
-	    newest->config_hash != c->ready_hash)
+	    newest->config_hash != c->reconfig.ready_hash)
 		return;
-	tell_ready(c, c->ready_hash); /* whoever brought it */
-	if (newest->config_generation == c->config_told ||
-	    (newest->config_hash == c->cluster.config_hash && !is_agreed(c)))
+	tell_ready(c, c->reconfig.ready_hash); /* whoever brought it */
+	if (newest->config_generation == c->reconfig.reported_generation ||
+	    (newest->config_hash == c->desired.cluster.config_hash && !is_agreed(c)))
 		return;
-	c->config_told = newest->config_generation;
+	c->reconfig.reported_generation = newest->config_generation;
 	struct core_action *a = core_act(c, CORE_ACTION_CONFIG);
 	a->config.generation = newest->config_generation;
 	a->config.hash = newest->config_hash;
@@ -229,14 +230,14 @@ void operate_config_ready(struct core *c, const struct core_event *event)
 {
 	uint64_t hash = event->config_ready.hash;
 
-	if (hash && hash != c->ready_hash)
+	if (hash && hash != c->reconfig.ready_hash)
 		core_say(c, EVENT_CONFIG_READY, c->self, c->cfg.config_generation, hash);
-	c->ready_hash = hash;
+	c->reconfig.ready_hash = hash;
 	tell_ready(c, event->config_ready.given_up ? 0 : hash);
-	c->pending_regroups = event->config_ready.regroups;
-	c->pending_fences = event->config_ready.fences;
-	c->pending_removes = event->config_ready.removes;
-	c->config_told = 0;
+	c->reconfig.changes_members = event->config_ready.regroups;
+	c->reconfig.changes_takeover = event->config_ready.fences;
+	c->reconfig.removes = event->config_ready.removes;
+	c->reconfig.reported_generation = 0;
 	todo(c, TODO_SEND);
 }
 
@@ -252,7 +253,7 @@ static void write_node(struct core *c, const struct request *r, uint8_t node, ui
 {
 	const struct peer *p = &c->peers[node];
 
-	c->node_intents[node] = (struct node_intent){
+	c->desired.nodes[node] = (struct node_intent){
 		.version = intent_next_version(c),
 		.request = r->id,
 		.incarnation = p->head.incarnation,
@@ -281,7 +282,7 @@ static bool is_stopped(uint8_t mode)
 /* An order to leave would change nothing for `node`. One that was told to stay may not know yet. */
 static bool is_leaving(const struct core *c, uint8_t node, uint8_t power)
 {
-	const struct node_intent *row = &c->node_intents[node];
+	const struct node_intent *row = &c->desired.nodes[node];
 	const struct vector_head *h = &c->peers[node].head;
 	bool stays = row->version.epoch && row->incarnation == h->incarnation &&
 		     row->wanted == WANTED_ONLINE && h->mode == NODE_MODE_STOPPING;
@@ -301,7 +302,7 @@ static node_mask runs_on(const struct core *c, uint16_t group)
 		if (state == GROUP_STARTING || state == GROUP_ONLINE || state == GROUP_STOPPING)
 			on |= node_bit(n);
 	}
-	return c->intents[group].wanted == WANTED_ONLINE ? on : 0;
+	return c->desired.groups[group].wanted == WANTED_ONLINE ? on : 0;
 }
 
 /* Rule O5: why a group that could go on without this node would not. */
@@ -363,7 +364,7 @@ uint8_t operate_node_leave(struct core *c, const struct request *r)
 uint8_t operate_node_come(struct core *c, const struct request *r)
 {
 	bool quarantined = node_mask_has(detect_quarantined(c), r->target);
-	struct node_intent *row = &c->node_intents[r->target];
+	struct node_intent *row = &c->desired.nodes[r->target];
 
 	if (!heard(c, r->target) && !quarantined && r->value == VALUE_PERMIT &&
 	    row->wanted == WANTED_OFFLINE) { /* rule O6: taken back from who does not return */
@@ -412,10 +413,10 @@ uint8_t operate_cluster_come(struct core *c, const struct request *r)
 /* A former coordinator wrote a row for this very command. */
 bool operate_written(const struct core *c, const struct request *r)
 {
-	if (request_is(&c->cluster.request, &r->id))
+	if (request_is(&c->desired.cluster.request, &r->id))
 		return true;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		if (request_is(&c->node_intents[n].request, &r->id))
+		if (request_is(&c->desired.nodes[n].request, &r->id))
 			return true;
 	return false;
 }

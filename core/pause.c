@@ -22,7 +22,7 @@ bool pause_may_begin(const struct core *c)
 
 static ha_time pause_limit(const struct core *c)
 {
-	return ha_time_add(c->agreed_at, APPLY_LIMIT_US);
+	return ha_time_add(c->reconfig.agreed_at, APPLY_LIMIT_US);
 }
 
 /*
@@ -54,7 +54,7 @@ static bool is_there(const struct core *c, const struct request_id *by)
 
 bool pause_lasts(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	if (!row->paused)
 		return false;

@@ -7,7 +7,7 @@
 /* How far ahead the reserve should be (rule P2). */
 static uint64_t reserve_goal(const struct core *c)
 {
-	return c->epoch_seen + EPOCH_BLOCK;
+	return c->membership.highest_epoch + EPOCH_BLOCK;
 }
 
 /* Rule B12: what half of the votes decides is durable when the other half can read it, too. For
@@ -19,36 +19,36 @@ static uint64_t durable_digest(const struct core *c)
 
 	if (hold_outlives_halves(c))
 		return 0;
-	return half ? c->disk.digest : c->stored_digest;
+	return half ? c->qdisk.digest : c->persist.digest;
 }
 
 void persist_step(struct core *c)
 {
 	own(c)->durable_digest = durable_digest(c);
-	if (c->epoch_seen + EPOCH_BLOCK / 2 > c->reserve &&
-	    c->epoch_seen + EPOCH_BLOCK / 2 > c->reserve_in_flight)
+	if (c->membership.highest_epoch + EPOCH_BLOCK / 2 > c->persist.epoch_reserve &&
+	    c->membership.highest_epoch + EPOCH_BLOCK / 2 > c->persist.reserve_in_flight)
 		todo(c, TODO_PERSIST);
 	ratio_lower_lease_max(c);
-	if (!todo_is(c, TODO_PERSIST) || c->persist_busy ||
-	    !ha_time_reached(c->persist_after, c->now))
+	if (!todo_is(c, TODO_PERSIST) || c->persist.busy ||
+	    !ha_time_reached(c->persist.retry_at, c->now))
 		return;
 	todo_done(c, TODO_PERSIST);
-	c->persist_busy = true;
-	c->generation_in_flight = ++c->generation;
-	c->reserve_in_flight = reserve_goal(c);
+	c->persist.busy = true;
+	c->persist.generation_in_flight = ++c->persist.generation;
+	c->persist.reserve_in_flight = reserve_goal(c);
 	ratio_persist_begun(c);
-	c->digest_in_flight = own(c)->intent_digest;
-	c->incarnation_in_flight = own(c)->incarnation;
-	c->pair.stop_mark_in_flight = c->pair.stop_mark;
-	c->pair.stop_mark_stored &= c->pair.stop_mark;
+	c->persist.digest_in_flight = own(c)->intent_digest;
+	c->persist.incarnation_in_flight = own(c)->incarnation;
+	c->arbiter.pair.stop_mark_in_flight = c->arbiter.pair.stop_mark;
+	c->arbiter.pair.stop_mark_stored &= c->arbiter.pair.stop_mark;
 	core_act(c, CORE_ACTION_PERSIST);
 }
 
 static void store_failed(struct core *c, int error)
 {
 	todo(c, TODO_PERSIST);
-	c->persist_after = ha_time_add(c->now, STORE_RETRY_US);
-	c->reserve_in_flight = 0;
+	c->persist.retry_at = ha_time_add(c->now, STORE_RETRY_US);
+	c->persist.reserve_in_flight = 0;
 	if (!own(c)->store_failed)
 		core_say(c, EVENT_STORE_FAILED, c->self, (uint64_t)-error);
 	own(c)->store_failed = true;
@@ -56,9 +56,9 @@ static void store_failed(struct core *c, int error)
 
 void persist_done(struct core *c, uint64_t generation, int result)
 {
-	if (!c->persist_busy || generation != c->generation_in_flight)
+	if (!c->persist.busy || generation != c->persist.generation_in_flight)
 		return;
-	c->persist_busy = false;
+	c->persist.busy = false;
 	if (result < 0) {
 		store_failed(c, result);
 		return;
@@ -66,13 +66,14 @@ void persist_done(struct core *c, uint64_t generation, int result)
 	if (own(c)->store_failed)
 		core_say(c, EVENT_STORE_RECOVERED, c->self);
 	own(c)->store_failed = false;
-	c->reserve = c->reserve_in_flight;
-	c->stored_digest = c->digest_in_flight;
-	c->pair.stop_mark_stored = c->pair.stop_mark_in_flight;
-	c->lease_max_durable = c->lease_max_in_flight;
-	if (c->incarnation_in_flight == own(c)->incarnation && !c->ready) {
-		c->ready = true;
-		c->next_beat = c->now;
+	c->persist.epoch_reserve = c->persist.reserve_in_flight;
+	c->persist.digest = c->persist.digest_in_flight;
+	c->arbiter.pair.stop_mark_stored = c->arbiter.pair.stop_mark_in_flight;
+	c->persist.lease_max_us = c->persist.lease_max_in_flight;
+	if (c->persist.incarnation_in_flight == own(c)->incarnation &&
+	    !c->node.incarnation_stored) {
+		c->node.incarnation_stored = true;
+		c->heartbeat.next_at = c->now;
 	}
 	todo(c, TODO_PLACE);
 }
@@ -83,26 +84,26 @@ static void write_volumes(const struct core *c, struct durable_state *ret)
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++) {
 		struct volume_row *row = &ret->volumes[ret->n_volumes];
 
-		if (c->copies[v].doubt)
+		if (c->replicas.entries[v].doubt)
 			continue;
 		memcpy(row->name, c->cfg.volumes[v].name, NAME_SIZE);
 		row->id = c->cfg.volumes[v].id;
-		row->intent = c->volume_intents[v];
+		row->intent = c->desired.volumes[v];
 		ret->n_volumes++;
 	}
-	for (uint16_t i = 0; i < c->n_past && ret->n_volumes < VOLUMES_MAX; i++)
-		ret->volumes[ret->n_volumes++] = c->past[i];
+	for (uint16_t i = 0; i < c->replicas.n_retired && ret->n_volumes < VOLUMES_MAX; i++)
+		ret->volumes[ret->n_volumes++] = c->replicas.retired[i];
 }
 
 void core_durable(const struct core *c, struct durable_state *ret)
 {
 	memset(ret, 0, sizeof *ret);
-	ret->generation = c->generation_in_flight;
-	ret->incarnation = c->incarnation_in_flight;
-	ret->epoch_reserve = c->reserve_in_flight;
-	ret->lease_max_us = c->lease_max_in_flight;
+	ret->generation = c->persist.generation_in_flight;
+	ret->incarnation = c->persist.incarnation_in_flight;
+	ret->epoch_reserve = c->persist.reserve_in_flight;
+	ret->lease_max_us = c->persist.lease_max_in_flight;
 	ret->forgetful = own(c)->forgetful;
-	ret->cluster = c->cluster;
+	ret->cluster = c->desired.cluster;
 	ret->ratio_left_us = ratio_left_us(c, c->now);
 	ret->n_groups = c->cfg.n_groups;
 	ret->n_nodes = c->cfg.n_nodes;
@@ -118,13 +119,13 @@ void core_durable(const struct core *c, struct durable_state *ret)
 		ret->known[n] = is_self(c, n) ? 0 : c->peers[n].known;
 		ret->known_stamp[n] = c->peers[n].known_stamp;
 		ret->known_blank[n] =
-			is_self(c, n) ? c->pair.stop_mark_in_flight : c->peers[n].blank;
+			is_self(c, n) ? c->arbiter.pair.stop_mark_in_flight : c->peers[n].blank;
 	}
-	memcpy(ret->group_intents, c->intents, sizeof c->intents);
-	memcpy(ret->node_intents, c->node_intents, sizeof c->node_intents);
+	memcpy(ret->group_intents, c->desired.groups, sizeof c->desired.groups);
+	memcpy(ret->node_intents, c->desired.nodes, sizeof c->desired.nodes);
 	ret->n_monitors = c->cfg.n_monitors;
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
 		memcpy(ret->monitor_names[i], c->cfg.monitors[i].name, NAME_SIZE);
-	memcpy(ret->monitor_intents, c->monitor_intents, sizeof c->monitor_intents);
+	memcpy(ret->monitor_intents, c->desired.monitors, sizeof c->desired.monitors);
 	write_volumes(c, ret);
 }

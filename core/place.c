@@ -31,28 +31,30 @@
 
 static void say_proof(struct core *c, unsigned int a, enum proof proof)
 {
-	if (node_mask_has(c->proof_said, a))
+	if (node_mask_has(c->placement.down_logged, a))
 		return;
-	c->proof_said |= node_bit(a);
-	core_say(c, EVENT_PROOF, (uint8_t)a, proof, ha_time_since(c->now, c->installed_at),
-		 own(c)->installed.members, c->peers[a].silence_us);
+	c->placement.down_logged |= node_bit(a);
+	core_say(c, EVENT_PROOF, (uint8_t)a, proof,
+		 ha_time_since(c->now, c->membership.installed_at), own(c)->installed.members,
+		 c->peers[a].silence_us);
 }
 
 /* Dark: the kernel of absent node `a` has said that it answers for no floating IP (Q6). */
 static void say_dark(struct core *c, unsigned int a)
 {
-	if (node_mask_has(c->dark_said, a) || !place_is_dark(c, a))
+	if (node_mask_has(c->placement.fips_blocked_logged, a) || !place_is_dark(c, a))
 		return;
-	c->dark_said |= node_bit(a);
-	core_say(c, EVENT_PROOF, (uint8_t)a, PROOF_DARK, ha_time_since(c->now, c->installed_at),
-		 node_bit(c->self), c->peers[a].silence_us);
+	c->placement.fips_blocked_logged |= node_bit(a);
+	core_say(c, EVENT_PROOF, (uint8_t)a, PROOF_DARK,
+		 ha_time_since(c->now, c->membership.installed_at), node_bit(c->self),
+		 c->peers[a].silence_us);
 }
 
 static void say_wait(struct core *c, unsigned int a, ha_time at)
 {
-	if (node_mask_has(c->wait_said, a))
+	if (node_mask_has(c->placement.wait_logged, a))
 		return;
-	c->wait_said |= node_bit(a);
+	c->placement.wait_logged |= node_bit(a);
 	core_say(c, EVENT_WAITING_FOR_PROOF, (uint8_t)a,
 		 at.us == UINT64_MAX ? 0 : ha_time_since(at, c->now));
 }
@@ -91,7 +93,7 @@ static node_mask find_unproven(struct core *c, node_mask *ret_for_ever)
 			at = fence_patience(c, a);
 		say_dark(c, a);
 		say_wait(c, a, at);
-		c->place_deadline = ha_time_min(c->place_deadline, at);
+		c->placement.deadline = ha_time_min(c->placement.deadline, at);
 		if (at.us == UINT64_MAX && is_whole(c))
 			*ret_for_ever |= node_bit(a);
 		unproven |= node_bit(a);
@@ -109,7 +111,7 @@ static bool has_looked(struct core *c, unsigned int n)
 
 	if (ha_time_reached(at, c->now))
 		return true;
-	c->place_deadline = ha_time_min(c->place_deadline, at);
+	c->placement.deadline = ha_time_min(c->placement.deadline, at);
 	return false;
 }
 
@@ -142,30 +144,30 @@ static bool synced(struct core *c)
 static bool is_warm(struct core *c)
 {
 	node_mask here = own(c)->installed.members;
-	ha_time until = ha_time_add(c->started, core_startup_wait_us(c));
+	ha_time until = ha_time_add(c->node.started_at, core_startup_wait_us(c));
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct peer *p = &c->peers[n];
 
 		if (p->heard && p->left_incarnation)
 			here |= node_bit(n); /* it has stopped cleanly: no use waiting for it */
-		if (!p->heard && node_mask_has(c->by_person, n))
+		if (!p->heard && node_mask_has(c->quorum.admin_confirmed, n))
 			here |= node_bit(n); /* an administrator has confirmed that it is off */
 	}
 	if (!own(c)->warm && (!(core_all(c) & ~here) || ha_time_reached(until, c->now))) {
 		core_say(c, EVENT_STARTUP_DONE, NODE_NONE, own(c)->installed.members,
-			 ha_time_since(c->now, c->started));
+			 ha_time_since(c->now, c->node.started_at));
 		own(c)->warm = c->site.cold = true;
-		c->cold_epoch = own(c)->installed.epoch;
+		c->placement.cold_start_epoch = own(c)->installed.epoch;
 	}
 	if (own(c)->warm)
 		return true;
-	if (!c->startup_said) {
+	if (!c->node.startup_logged) {
 		core_say(c, EVENT_STARTUP_WAIT, NODE_NONE, ha_time_since(until, c->now),
 			 core_all(c) & ~here);
-		c->startup_said = true;
+		c->node.startup_logged = true;
 	}
-	c->place_deadline = ha_time_min(c->place_deadline, until);
+	c->placement.deadline = ha_time_min(c->placement.deadline, until);
 	return false;
 }
 
@@ -201,14 +203,14 @@ static struct survey survey(const struct core *c, uint16_t group)
 /* Writes a new version of the row; with `owner` NODE_NONE that takes the group away. */
 static void write_owner(struct core *c, uint16_t group, uint8_t owner, uint8_t cause)
 {
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 
 	if (row->owner != NODE_NONE)
-		c->groups[group].last_owner =
+		c->groups.entries[group].last_owner =
 			row->wanted == WANTED_ONLINE ? row->owner : (uint8_t)NODE_NONE;
 	if (owner != NODE_NONE) {
 		row->paused = false;
-		c->groups[group].under_way = false;
+		c->groups.entries[group].under_way = false;
 		copies_given(c, group, owner);
 	}
 	/* The target outlasts the time without an owner, unless it is the former owner. With a
@@ -225,15 +227,15 @@ static void write_owner(struct core *c, uint16_t group, uint8_t owner, uint8_t c
 
 static void say_placed(struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
-	group_say(c, EVENT_GROUP_PLACED, group, row->owner, row->cause, c->groups[group].last_owner,
-		  row->version.counter);
+	const struct group_intent *row = &c->desired.groups[group];
+	group_say(c, EVENT_GROUP_PLACED, group, row->owner, row->cause,
+		  c->groups.entries[group].last_owner, row->version.counter);
 }
 
 /* Why the owner cannot keep the group; CAUSE_NONE: it can. Without an owner: the row's cause. */
 static uint8_t loss_cause(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	uint8_t owner = row->owner;
 
 	if (owner == NODE_NONE)
@@ -252,7 +254,8 @@ static uint8_t loss_cause(const struct core *c, uint16_t group)
 	if (!place_failed(c, group, owner) && copies_lost(c, group, owner))
 		return CAUSE_START; /* it lacks the data: no failure of the group (U5) */
 	if (!place_failed(c, group, owner))
-		return node_mask_has(c->groups[group].shut, owner) ? CAUSE_GATE : CAUSE_NONE;
+		return node_mask_has(c->groups.entries[group].shut, owner) ? CAUSE_GATE
+									   : CAUSE_NONE;
 	/* the group has failed there; if a final action halted it, no other node gets it (G14) */
 	if (c->peers[owner].groups[group].halted)
 		return CAUSE_NONE;
@@ -271,7 +274,7 @@ static uint8_t forgive(const struct core *c, uint16_t group, uint8_t cause)
 {
 	bool lost = cause == CAUSE_FAILOVER || cause == CAUSE_FAILURE || cause == CAUSE_MONITOR ||
 		    cause == CAUSE_GATE;
-	bool before = c->intents[group].version.epoch < c->cold_epoch;
+	bool before = c->desired.groups[group].version.epoch < c->placement.cold_start_epoch;
 
 	return before && lost && c->cfg.groups[group].failover_manual ? (uint8_t)CAUSE_START
 								      : cause;
@@ -283,7 +286,7 @@ static uint8_t forgive(const struct core *c, uint16_t group, uint8_t cause)
  */
 static void reaffirm_group(struct core *c, uint16_t group)
 {
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 	struct survey s = survey(c, group);
 	uint8_t owner = NODE_NONE, cause = forgive(c, group, loss_cause(c, group));
 
@@ -311,7 +314,7 @@ static void reaffirm_group(struct core *c, uint16_t group)
 /* Once in each view: the rows of volumes, groups, nodes, cluster and monitors get its epoch. */
 static void reaffirm(struct core *c)
 {
-	c->reaffirmed = true;
+	c->desired.recommitted = true;
 	if (alone_in_view(c)) /* then take_in() does it, group by group (A7) */
 		return;
 	/* first: a group that keeps its owner hands its volumes to it by these rows */
@@ -319,11 +322,11 @@ static void reaffirm(struct core *c)
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		reaffirm_group(c, g);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		if (c->node_intents[n].version.epoch)
-			c->node_intents[n].version = intent_next_version(c);
+		if (c->desired.nodes[n].version.epoch)
+			c->desired.nodes[n].version = intent_next_version(c);
 	operate_reaffirm(c);
 	monitor_reaffirm(c);
-	c->cold_epoch = 0;
+	c->placement.cold_start_epoch = 0;
 	intent_changed(c);
 }
 
@@ -331,9 +334,9 @@ static void say_conflict(struct core *c, uint16_t group, node_mask active)
 {
 	bool conflict = node_mask_count(active) > 1;
 
-	if (conflict && !c->groups[group].conflict)
-		group_say(c, EVENT_GROUP_CONFLICT, group, c->intents[group].owner, active);
-	c->groups[group].conflict = conflict;
+	if (conflict && !c->groups.entries[group].conflict)
+		group_say(c, EVENT_GROUP_CONFLICT, group, c->desired.groups[group].owner, active);
+	c->groups.entries[group].conflict = conflict;
 }
 
 /*
@@ -342,7 +345,7 @@ static void say_conflict(struct core *c, uint16_t group, node_mask active)
  */
 static bool note_halt(struct core *c, uint16_t group)
 {
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 
 	if (row->failovers == FAILOVERS_HALTED || !place_failed(c, group, row->owner) ||
 	    !c->peers[row->owner].groups[group].halted)
@@ -359,7 +362,7 @@ static bool note_halt(struct core *c, uint16_t group)
  */
 static uint8_t leave_cause(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	uint8_t cause = row->wanted == WANTED_OFFLINE ? (uint8_t)CAUSE_ADMIN : loss_cause(c, group);
 
 	if (cause != CAUSE_NONE || place_failed(c, group, row->owner))
@@ -375,7 +378,7 @@ static uint8_t leave_cause(const struct core *c, uint16_t group)
  */
 static bool take_away(struct core *c, uint16_t group)
 {
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 	uint8_t cause, owner = row->owner;
 	bool ordered, well, sent = team_is_sent(row);
 
@@ -409,7 +412,7 @@ static bool take_away(struct core *c, uint16_t group)
 		return false;
 	write_owner(c, group, NODE_NONE, cause);
 	/* a group that is on its way is placed even if maintenance mode begins meanwhile (O1) */
-	c->groups[group].under_way = well && !core_suspended(c);
+	c->groups.entries[group].under_way = well && !core_suspended(c);
 	/* with manual failover it waits for the gate (a monitor) to open on this same node (M8) */
 	if (cause == CAUSE_GATE && c->cfg.groups[group].failover_manual)
 		row->target = owner;
@@ -427,9 +430,9 @@ static bool is_left_out(enum group_block block)
 /* Logs why the group is not placed, once for each reason and attempt. */
 static void say_block(struct core *c, uint16_t group, enum group_block block)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	const struct core_group_config *cfg = &c->cfg.groups[group];
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 
 	if (g->block_said == block && g->block_attempt == row->attempt)
 		return;
@@ -449,13 +452,13 @@ static void say_block(struct core *c, uint16_t group, enum group_block block)
 
 static void say_no_target(struct core *c, uint16_t group)
 {
-	uint8_t attempt = c->intents[group].attempt;
+	uint8_t attempt = c->desired.groups[group].attempt;
 
 	if (wait_all_leave(c))
 		return; /* the whole cluster stops: no node is missed */
-	if (c->groups[group].no_target_attempt != attempt)
+	if (c->groups.entries[group].no_target_attempt != attempt)
 		group_say(c, EVENT_GROUP_NO_TARGET, group, NODE_NONE, place_failed_on(c, group));
-	c->groups[group].no_target_attempt = attempt;
+	c->groups.entries[group].no_target_attempt = attempt;
 }
 
 /* A member other than `node` runs a resource of the group unasked, or any still looks (G22). */
@@ -470,7 +473,7 @@ static bool is_found_beside(const struct survey *s, uint8_t node)
  */
 static bool announce(struct core *c, uint16_t group, uint8_t node)
 {
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 
 	if (row->target == node)
 		return false;
@@ -486,7 +489,7 @@ static bool announce(struct core *c, uint16_t group, uint8_t node)
  */
 static bool give(struct core *c, uint16_t group, const struct survey *s)
 {
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 	uint16_t other;
 	enum group_block block = place_block(c, group, &other);
 	uint8_t owner = place_choose(c, group);
@@ -499,12 +502,13 @@ static bool give(struct core *c, uint16_t group, const struct survey *s)
 		return true;
 	say_block(c, group, block);
 	if (is_left_out(block) || (block == GROUP_BLOCK_NONE && owner == NODE_NONE))
-		c->groups[group].under_way = false; /* no node can take it: its move is over */
+		c->groups.entries[group].under_way =
+			false; /* no node can take it: its move is over */
 	if (block == GROUP_BLOCK_WAIT)
 		wait_start(c, group, other);
 	if (block == GROUP_BLOCK_CHANGE)
-		c->place_deadline =
-			ha_time_min(c->place_deadline, ha_time_add(c->now, c->cfg.interval_us));
+		c->placement.deadline =
+			ha_time_min(c->placement.deadline, ha_time_add(c->now, c->cfg.interval_us));
 	if (block != GROUP_BLOCK_NONE)
 		return false;
 	if (owner == NODE_NONE) {
@@ -516,7 +520,7 @@ static bool give(struct core *c, uint16_t group, const struct survey *s)
 	/* alone with an arbiter: only if nobody answers for its floating IPs (A5, A6) */
 	if (!ask_is_free(c, group))
 		return false;
-	c->groups[group].no_target_attempt = 0;
+	c->groups.entries[group].no_target_attempt = 0;
 	/* only failures of the group count towards its failover limit, not lost nodes (G10) */
 	if ((row->cause == CAUSE_FAILURE || row->cause == CAUSE_MONITOR) &&
 	    row->failovers < FAILOVERS_HALTED - 1)
@@ -533,7 +537,7 @@ static bool give(struct core *c, uint16_t group, const struct survey *s)
  */
 static bool give_back(struct core *c, uint16_t group, const struct survey *s)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	uint8_t node = (uint8_t)node_mask_first(s->not_offline);
 	uint16_t other;
 
@@ -559,13 +563,13 @@ static bool give_back(struct core *c, uint16_t group, const struct survey *s)
  */
 static bool take_in(struct core *c, uint16_t group, bool *changed)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	if (!alone_in_view(c) || row->version.epoch == own(c)->installed.epoch)
 		return true;
-	if (c->groups[group].state == GROUP_OFFLINE &&
+	if (c->groups.entries[group].state == GROUP_OFFLINE &&
 	    (row->wanted == WANTED_OFFLINE || !ask_is_free(c, group))) {
-		c->groups[group].may_run_on = core_other(c);
+		c->groups.entries[group].may_run_on = core_other(c);
 		return false;
 	}
 	reaffirm_group(c, group);
@@ -576,20 +580,20 @@ static bool take_in(struct core *c, uint16_t group, bool *changed)
 /* A group without an owner no longer waits to stop, one with an owner no longer to start. */
 static void forget_waits(struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	if (row->owner == NODE_NONE) {
 		wait_stop_clear(c, group);
 	} else {
 		wait_clear(c, group);
-		c->groups[group].block_said = GROUP_BLOCK_NONE;
+		c->groups.entries[group].block_said = GROUP_BLOCK_NONE;
 	}
 }
 
 /* The group needs an owner, a node could take it and nothing blocks it: worth fencing for (X1). */
 static bool would_give(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	uint16_t other;
 
 	return row->wanted == WANTED_ONLINE && row->owner == NODE_NONE &&
@@ -609,20 +613,21 @@ static bool place_groups(struct core *c, bool all_told)
 	bool changed = false;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		const struct group_intent *row = &c->intents[g];
+		const struct group_intent *row = &c->desired.groups[g];
 		struct survey s = survey(c, g);
 
 		if (!take_in(c, g, &changed))
 			continue;
 		say_conflict(c, g, s.active);
 		forget_waits(c, g);
-		c->groups[g].may_run_on = place_may_run_on(c, g, unproven);
+		c->groups.entries[g].may_run_on = place_may_run_on(c, g, unproven);
 		/* To be fenced: who gets no proof by waiting; if all have one, the node where the
 		 * group did not stop or its disk is in use (Q4, G30). */
 		if (would_give(c, g))
-			needed |= for_ever | (unproven ? 0 : bit_of(c->groups[g].may_run_on));
+			needed |=
+				for_ever | (unproven ? 0 : bit_of(c->groups.entries[g].may_run_on));
 		/* free: no absent node may still run it */
-		bool free = c->groups[g].may_run_on == NODE_NONE;
+		bool free = c->groups.entries[g].may_run_on == NODE_NONE;
 		if (take_away(c, g) || retry_step(c, g, s.active) ||
 		    (free && all_told && (move_where_reached(c, g) || move_back(c, g))))
 			changed = true;
@@ -631,7 +636,7 @@ static bool place_groups(struct core *c, bool all_told)
 			changed = true;
 	}
 	/* a site that gives up the active role needs a proof for every absent node, too (Z6) */
-	c->fence_needed = needed | (c->cluster.site == SITE_LEAVES ? for_ever : 0);
+	c->fencing.needed = needed | (c->desired.cluster.site == SITE_LEAVES ? for_ever : 0);
 	site_look(c, !unproven && all_told && !changed);
 	return changed;
 }
@@ -643,29 +648,29 @@ static bool place_groups(struct core *c, bool all_told)
 static void forget_ways(struct core *c)
 {
 	for (uint16_t g = 0; !is_coordinator(c) && g < c->cfg.n_groups; g++)
-		c->groups[g].under_way = false;
+		c->groups.entries[g].under_way = false;
 }
 
 void place_step(struct core *c)
 {
-	if (!todo_is(c, TODO_PLACE) && !ha_time_reached(c->place_deadline, c->now))
+	if (!todo_is(c, TODO_PLACE) && !ha_time_reached(c->placement.deadline, c->now))
 		return;
 	/* a group that failed or was found running here may have a better node now (G14, G22) */
-	if (c->stalled || c->found)
+	if (c->groups.start_failed || c->groups.has_unmanaged)
 		todo(c, TODO_GROUPS);
 	todo_done(c, TODO_PLACE);
-	c->place_deadline = HA_TIME_NEVER;
+	c->placement.deadline = HA_TIME_NEVER;
 	/* only the coordinator goes on, and only while it knows of no newer view (N2, A4) */
 	if (!is_coordinator(c) || !core_settled(c, c->self) ||
 	    alone_is_overtaken(c, &own(c)->installed)) {
-		c->reaffirmed = c->reaffirmed && is_coordinator(c);
+		c->desired.recommitted = c->desired.recommitted && is_coordinator(c);
 		forget_ways(c);
 		return;
 	}
 	bool all_told = synced(c);
 	if (!is_warm(c))
 		return;
-	if (!c->reaffirmed) {
+	if (!c->desired.recommitted) {
 		if (!all_told)
 			return;
 		reaffirm(c);
@@ -675,6 +680,6 @@ void place_step(struct core *c)
 	if (place_groups(c, all_told) || taken)
 		intent_changed(c);
 	/* ends a change of nodes, votes or takeover once all go by it (J4, J9) */
-	regroup_settle(c, c->cluster.fences &&
+	regroup_settle(c, c->desired.cluster.fences &&
 				  place_are_off(c, core_all(c) & ~own(c)->installed.members));
 }

@@ -19,7 +19,7 @@ static uint64_t length_us(const struct core *c)
 
 static ha_time own_until(const struct core *c)
 {
-	return ha_time_max(c->site.pledged, ha_time_add(c->started, length_us(c)));
+	return ha_time_max(c->site.pledged, ha_time_add(c->node.started_at, length_us(c)));
 }
 
 /* What a member of the passive site tells: 0: it knows nothing of pledges, else one more than what
@@ -31,7 +31,7 @@ static uint64_t told_us(const struct vector_head *h)
 
 static bool is_passive(const struct core *c)
 {
-	return c->cfg.site_lease_us && c->cluster.site == SITE_PASSIVE;
+	return c->cfg.site_lease_us && c->desired.cluster.site == SITE_PASSIVE;
 }
 
 /* ---- at the passive site ---- */
@@ -94,7 +94,7 @@ bool pledge_binds(const struct core *c)
 
 	if (!c->cfg.site_lease_us) /* etcd is not configured any more */
 		return ha_time_before(c->now, c->site.pledged);
-	if (!c->cluster.site_term)
+	if (!c->desired.cluster.site_term)
 		return false; /* nobody was ever active */
 	if (ha_time_before(c->now, own_until(c)))
 		return true;
@@ -122,7 +122,7 @@ uint64_t pledge_left_us(const struct core *c, ha_time now)
 	uint64_t left = (pledge_told(c, now) - 1ULL) * SITE_LEFT_US;
 	unsigned int n;
 
-	if (!is_passive(c) || !c->cluster.site_term || !own(c)->installed.epoch ||
+	if (!is_passive(c) || !c->desired.cluster.site_term || !own(c)->installed.epoch ||
 	    rows_durability(c) != DURABLE_EVERYWHERE)
 		return 0;
 	node_mask_for_each (n, core_all(c) & ~node_bit(c->self)) {
@@ -145,8 +145,8 @@ uint64_t pledge_left_us(const struct core *c, ha_time now)
 /* Less than 0.7 of the site's lease is left, which does not happen while etcd answers. */
 bool pledge_is_needed(const struct core *c, ha_time now)
 {
-	return c->cfg.site_lease_us && site_is_active(c->cluster.site) &&
-	       c->site.right.term == c->cluster.site_term &&
+	return c->cfg.site_lease_us && site_is_active(c->desired.cluster.site) &&
+	       c->site.right.term == c->desired.cluster.site_term &&
 	       ha_time_since(site_until(c), now) < c->cfg.site_lease_us / 10 * 7;
 }
 
@@ -161,7 +161,8 @@ void pledge_taken(struct core *c, const struct site_word *word)
 	ha_time until;
 
 	if (!lease || word->role != SITE_PASSIVE || left <= stops ||
-	    !site_is_active(c->cluster.site) || c->site.right.term != c->cluster.site_term ||
+	    !site_is_active(c->desired.cluster.site) ||
+	    c->site.right.term != c->desired.cluster.site_term ||
 	    !ha_time_reached(word->asked, c->now))
 		return;
 	left -= stops;
@@ -172,6 +173,6 @@ void pledge_taken(struct core *c, const struct site_word *word)
 		c->site.by_word = true;
 		core_say(c, EVENT_SITE_BY_WORD, c->self);
 	}
-	c->site.got = (struct site_right){until, c->cluster.site_term};
-	site_take_right(c, until, c->cluster.site_term);
+	c->site.got = (struct site_right){until, c->desired.cluster.site_term};
+	site_take_right(c, until, c->desired.cluster.site_term);
 }

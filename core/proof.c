@@ -19,9 +19,9 @@ static bool lease_clear_at(const struct core *c, unsigned int a, ha_time *ret_at
 	ha_time at = HA_TIME_ZERO;
 	unsigned int b;
 
-	if (node_mask_has(c->delegated, a)) {
+	if (node_mask_has(c->bpf.delegated, a)) {
 		/* our kernel may be granting to it right now, and is about to let go (K9) */
-		*ret_at = ha_time_add(c->now, lease_clear_us(c, c->delegated_lease_us));
+		*ret_at = ha_time_add(c->now, lease_clear_us(c, c->bpf.longest_lease_us));
 		return true;
 	}
 	node_mask_for_each (b, own(c)->installed.members) {
@@ -55,7 +55,8 @@ static bool over_at(const struct core *c, unsigned int a, uint64_t incarnation, 
 	ha_time at = HA_TIME_ZERO;
 	unsigned int b;
 
-	if (node_mask_has(c->delegated, a)) /* our kernel may be granting to it right now (K9) */
+	if (node_mask_has(c->bpf.delegated,
+			  a)) /* our kernel may be granting to it right now (K9) */
 		return false;
 	node_mask_for_each (b, own(c)->installed.members) {
 		const struct peer *p = &c->peers[b];
@@ -160,7 +161,7 @@ static bool released_by_enough(const struct core *c, unsigned int a)
 
 uint64_t place_silence_us(const struct core *c)
 {
-	uint64_t told = c->peers[core_other(c)].head.lease_us, most = c->lease_max_us;
+	uint64_t told = c->peers[core_other(c)].head.lease_us, most = c->lease.longest_us;
 
 	most = most > own(c)->lease_us ? most : own(c)->lease_us;
 	return lease_clear_us(c, told > most ? told : most);
@@ -201,8 +202,9 @@ enum proof place_proof(const struct core *c, unsigned int a, ha_time *ret_at)
 		return PROOF_NOT_CONFIRMED;
 	/* rule A5: its lease may go on by the arbiter */
 	if (c->cfg.arbiter)
-		at = c->alone_since.us
-			     ? ha_time_max(at, ha_time_add(c->alone_since, place_silence_us(c)))
+		at = c->arbiter.quorate_since.us
+			     ? ha_time_max(at, ha_time_add(c->arbiter.quorate_since,
+							   place_silence_us(c)))
 			     : HA_TIME_NEVER;
 	if (ha_time_reached(at, c->now))
 		return c->cfg.arbiter ? PROOF_SILENT : PROOF_LEASE;

@@ -11,9 +11,9 @@
 /* By the cluster row and our own count; whether the disk allows it yet is another matter (R5). */
 static uint16_t wanted_ratio(const struct core *c)
 {
-	if (c->cluster.ratio <= 1 || ha_time_reached(c->ratio_until, c->now))
+	if (c->desired.cluster.ratio <= 1 || ha_time_reached(c->ratio.until, c->now))
 		return 1;
-	return c->cluster.ratio;
+	return c->desired.cluster.ratio;
 }
 
 static uint64_t wanted_lease_us(const struct core *c)
@@ -75,7 +75,8 @@ static uint64_t silence_left(const struct core *c, uint64_t silence_us, uint64_t
 {
 	uint64_t ours = c->cfg.timeout_us * wanted_ratio(c);
 	uint64_t most = ours > OLD_TIMEOUT_MAX_US ? ours : OLD_TIMEOUT_MAX_US;
-	uint64_t since = silence_us < c->unshrunk_us ? silence_us : c->unshrunk_us;
+	uint64_t since =
+		silence_us < c->ratio.since_shrink_us ? silence_us : c->ratio.since_shrink_us;
 	uint64_t left = limit_us > silence_us ? limit_us - silence_us : 0;
 
 	most = most > since ? most - since : 0;
@@ -106,7 +107,7 @@ uint64_t kernel_silence_left(const struct core *c, unsigned int node, uint64_t s
 
 uint64_t ratio_left_us(const struct core *c, ha_time now)
 {
-	return c->cluster.ratio > 1 ? ha_time_since(c->ratio_until, now) : 0;
+	return c->desired.cluster.ratio > 1 ? ha_time_since(c->ratio.until, now) : 0;
 }
 
 void ratio_begin(struct core *c, uint64_t left_us)
@@ -114,39 +115,39 @@ void ratio_begin(struct core *c, uint64_t left_us)
 	uint64_t us = left_us < RATIO_TIME_MAX_US ? left_us : RATIO_TIME_MAX_US;
 	ha_time until = ha_time_add(c->now, us);
 
-	if (c->cluster.ratio == c->ratio_told &&
-	    ha_time_before(ha_time_add(c->ratio_until, USEC_PER_SEC), until))
-		c->ratio_again = true;
-	c->ratio_until = until;
+	if (c->desired.cluster.ratio == c->ratio.reported &&
+	    ha_time_before(ha_time_add(c->ratio.until, USEC_PER_SEC), until))
+		c->ratio.renewed = true;
+	c->ratio.until = until;
 }
 
 /* Rule R2: news of the same row, by somebody else's count. */
 void ratio_heard(struct core *c, uint64_t left_us)
 {
-	if (c->cluster.ratio > 1)
-		c->ratio_until = ha_time_min(c->ratio_until, ha_time_add(c->now, left_us));
+	if (c->desired.cluster.ratio > 1)
+		c->ratio.until = ha_time_min(c->ratio.until, ha_time_add(c->now, left_us));
 }
 
 static void say_ratio(struct core *c, uint16_t ratio)
 {
 	core_say(c, ratio > 1 ? EVENT_RATIO_SET : EVENT_RATIO_ENDED, NODE_NONE,
-		 ratio > 1 ? ratio : c->ratio_told, ratio_left_us(c, c->now));
-	c->ratio_again = false;
+		 ratio > 1 ? ratio : c->ratio.reported, ratio_left_us(c, c->now));
+	c->ratio.renewed = false;
 }
 
 /* Tells the drivers the ratio of the row: they need not wait for our disk. */
 static void tell_ratio(struct core *c)
 {
-	uint16_t ratio = wanted_ratio(c), told = c->ratio_told ? c->ratio_told : 1;
+	uint16_t ratio = wanted_ratio(c), told = c->ratio.reported ? c->ratio.reported : 1;
 
-	if (ratio == told && !(c->ratio_again && ratio > 1))
+	if (ratio == told && !(c->ratio.renewed && ratio > 1))
 		return;
 	say_ratio(c, ratio);
 	if (ratio < told)
-		c->unshrunk_us = 0;
+		c->ratio.since_shrink_us = 0;
 	if (ratio != told)
 		core_act(c, CORE_ACTION_RATIO)->ratio.ratio = ratio;
-	c->ratio_told = ratio;
+	c->ratio.reported = ratio;
 	todo(c, TODO_PERSIST | TODO_AGAIN);
 }
 
@@ -158,19 +159,19 @@ void ratio_adopt(struct core *c)
 {
 	uint64_t lease_us = wanted_lease_us(c), timeout_us = c->cfg.timeout_us * wanted_ratio(c);
 
-	if (lease_us > c->lease_max_us) {
-		c->lease_max_us = lease_us;
+	if (lease_us > c->lease.longest_us) {
+		c->lease.longest_us = lease_us;
 		todo(c, TODO_PERSIST);
 	}
-	if (lease_us > own(c)->lease_us && lease_us > c->lease_max_durable)
+	if (lease_us > own(c)->lease_us && lease_us > c->persist.lease_max_us)
 		return;
-	c->ratio = wanted_ratio(c);
+	c->ratio.applied = wanted_ratio(c);
 	if (lease_us == own(c)->lease_us && timeout_us == own(c)->timeout_us)
 		return;
 	if (lease_us < own(c)->lease_us)
-		c->lease_lowered = c->now;
+		c->lease.shortened_at = c->now;
 	if (timeout_us < own(c)->timeout_us)
-		c->unshrunk_us = 0;
+		c->ratio.since_shrink_us = 0;
 	own(c)->lease_us = lease_us;
 	own(c)->timeout_us = timeout_us;
 	todo(c, TODO_SEND | TODO_AGAIN);
@@ -179,17 +180,18 @@ void ratio_adopt(struct core *c)
 /* The coordinator ends the ratio for all, unless it has promised to follow another (R3, N2). */
 static void end_row(struct core *c)
 {
-	if (c->cluster.ratio <= 1 || !ha_time_reached(c->ratio_until, c->now) || !core_decides(c))
+	if (c->desired.cluster.ratio <= 1 || !ha_time_reached(c->ratio.until, c->now) ||
+	    !core_decides(c))
 		return;
-	c->cluster.version = intent_next_version(c);
-	c->cluster.ratio = 1;
+	c->desired.cluster.version = intent_next_version(c);
+	c->desired.cluster.ratio = 1;
 	intent_changed(c);
 }
 
 /* When the rest of the ratio is written next: restarts must not make it last for ever (R6). */
 static ha_time write_at(const struct core *c)
 {
-	return wanted_ratio(c) > 1 ? ha_time_add(c->ratio_written, LEFT_WRITE_US) : HA_TIME_NEVER;
+	return wanted_ratio(c) > 1 ? ha_time_add(c->ratio.stored_at, LEFT_WRITE_US) : HA_TIME_NEVER;
 }
 
 void ratio_step(struct core *c)
@@ -210,28 +212,28 @@ void ratio_lower_lease_max(struct core *c)
 	if (lease_us < own(c)->lease_us)
 		lease_us = own(c)->lease_us;
 	/* rule K9: the kernel may still grant longer ones in our name */
-	if (c->delegated_lease_us > lease_us)
+	if (c->bpf.longest_lease_us > lease_us)
 		return;
-	if (c->lease_max_us <= lease_us ||
-	    ha_time_since(c->now, c->lease_lowered) <= lease_clear_us(c, c->lease_max_us))
+	if (c->lease.longest_us <= lease_us ||
+	    ha_time_since(c->now, c->lease.shortened_at) <= lease_clear_us(c, c->lease.longest_us))
 		return;
-	c->lease_max_us = lease_us;
+	c->lease.longest_us = lease_us;
 	todo(c, TODO_PERSIST);
 }
 
 /* What is being written counts from now on, unless it is longer: that counts when it is written. */
 void ratio_persist_begun(struct core *c)
 {
-	c->ratio_written = c->now;
-	c->lease_max_in_flight = c->lease_max_us;
-	if (c->lease_max_durable > c->lease_max_in_flight)
-		c->lease_max_durable = c->lease_max_in_flight;
+	c->ratio.stored_at = c->now;
+	c->persist.lease_max_in_flight = c->lease.longest_us;
+	if (c->persist.lease_max_us > c->persist.lease_max_in_flight)
+		c->persist.lease_max_us = c->persist.lease_max_in_flight;
 }
 
 ha_time ratio_deadline(const struct core *c)
 {
 	if (wanted_ratio(c) == 1)
 		return HA_TIME_NEVER; /* if it is over here, the row waits for a coordinator */
-	return ha_time_reached(write_at(c), c->now) ? c->ratio_until
-						    : ha_time_min(c->ratio_until, write_at(c));
+	return ha_time_reached(write_at(c), c->now) ? c->ratio.until
+						    : ha_time_min(c->ratio.until, write_at(c));
 }

@@ -66,9 +66,9 @@ static bool loses_something(const struct core *old, const struct core_config *cf
 
 		if (now != UINT16_MAX && cfg->resources[now].address == r->address)
 			continue;
-		if (old->groups[r->group].run || old->resources[i].operation ||
-		    (old->resources[i].state != RESOURCE_OFFLINE &&
-		     old->resources[i].state != RESOURCE_STOP_FAILED))
+		if (old->groups.entries[r->group].run || old->groups.resources[i].operation ||
+		    (old->groups.resources[i].state != RESOURCE_OFFLINE &&
+		     old->groups.resources[i].state != RESOURCE_STOP_FAILED))
 			return true;
 	}
 	return false;
@@ -77,16 +77,17 @@ static bool loses_something(const struct core *old, const struct core_config *cf
 /* Rule G12: bits count from the first resource of the group. */
 static void carry_stopped(const struct core *old, struct core *c, const struct map *map, uint16_t g)
 {
-	const struct group *now = &c->groups[g];
+	const struct group *now = &c->groups.entries[g];
 	uint16_t then = map->group[g];
 
-	memset(c->intents[g].stopped, 0, sizeof c->intents[g].stopped);
+	memset(c->desired.groups[g].stopped, 0, sizeof c->desired.groups[g].stopped);
 	for (uint16_t k = 0; k < now->n; k++) {
 		uint16_t from = map->resource[now->first + k];
 
-		row_set_stop(&c->intents[g], k,
-			     from != UINT16_MAX && row_stops(&old->intents[then],
-							     from - old->groups[then].first));
+		row_set_stop(&c->desired.groups[g], k,
+			     from != UINT16_MAX &&
+				     row_stops(&old->desired.groups[then],
+					       from - old->groups.entries[then].first));
 	}
 }
 
@@ -102,32 +103,35 @@ static void carry_groups(const struct core *old, struct core *c, const struct ma
 {
 	const struct core_config *cfg = &c->cfg;
 
-	c->probing.round.spoiled = true; /* its target may have another index now */
-	carry(c->intents, old->intents, sizeof *c->intents, map->group, cfg->n_groups);
+	c->arbiter.probing.round.spoiled = true; /* its target may have another index now */
+	carry(c->desired.groups, old->desired.groups, sizeof *c->desired.groups, map->group,
+	      cfg->n_groups);
 	for (uint16_t g = 0; g < cfg->n_groups; g++) {
-		uint16_t first = c->groups[g].first, n = c->groups[g].n;
+		uint16_t first = c->groups.entries[g].first, n = c->groups.entries[g].n;
 
 		if (map->group[g] == UINT16_MAX)
 			continue;
-		c->groups[g] = old->groups[map->group[g]];
-		c->groups[g].failed_by = 0; /* monitors may have other numbers */
-		c->groups[g].first = first;
-		c->groups[g].n = n;
+		c->groups.entries[g] = old->groups.entries[map->group[g]];
+		c->groups.entries[g].failed_by = 0; /* monitors may have other numbers */
+		c->groups.entries[g].first = first;
+		c->groups.entries[g].n = n;
 		carry_stopped(old, c, map, g);
 	}
-	carry(c->resources, old->resources, sizeof *c->resources, map->resource, cfg->n_resources);
+	carry(c->groups.resources, old->groups.resources, sizeof *c->groups.resources,
+	      map->resource, cfg->n_resources);
 	/* perhaps by another program now: what did not stop is told again at once */
 	for (uint16_t i = 0; i < cfg->n_resources; i++)
-		if (c->resources[i].state == RESOURCE_STOP_FAILED)
-			c->resources[i].deadline = c->now;
-	carry(c->monitor_intents, old->monitor_intents, sizeof *c->monitor_intents, map->monitor,
+		if (c->groups.resources[i].state == RESOURCE_STOP_FAILED)
+			c->groups.resources[i].deadline = c->now;
+	carry(c->desired.monitors, old->desired.monitors, sizeof *c->desired.monitors, map->monitor,
 	      cfg->n_monitors);
-	carry(c->monitors, old->monitors, sizeof *c->monitors, map->monitor, cfg->n_monitors);
+	carry(c->monitors.entries, old->monitors.entries, sizeof *c->monitors.entries, map->monitor,
+	      cfg->n_monitors);
 	/* they begin anew; until they say otherwise, what they found is so */
 	for (uint16_t m = 0; m < cfg->n_monitors; m++) {
-		c->monitors[m].untried |= map->monitor[m] == UINT16_MAX;
-		c->monitors[m].run = c->monitors[m].failing = c->monitors[m].said =
-			c->monitors[m].due = false;
+		c->monitors.entries[m].untried |= map->monitor[m] == UINT16_MAX;
+		c->monitors.entries[m].run = c->monitors.entries[m].failing =
+			c->monitors.entries[m].said = c->monitors.entries[m].due = false;
 	}
 }
 
@@ -136,7 +140,7 @@ static void carry_groups(const struct core *old, struct core *c, const struct ma
 static void carry_copies(const struct core *old, struct core *c, uint16_t was, uint16_t v)
 {
 	node_mask copies = c->cfg.volumes[v].copies, before = old->cfg.volumes[was].copies;
-	struct copy *k = &c->copies[v];
+	struct copy *k = &c->replicas.entries[v];
 
 	if ((copies ^ before) & node_bit(c->self)) {
 		*k = (struct copy){.doubt = k->doubt, .clearance.number = k->clearance.number};
@@ -155,10 +159,11 @@ static void carry_volumes(const struct core *old, struct core *c, const struct m
 {
 	uint16_t n = c->cfg.n_volumes;
 
-	carry(c->volume_intents, old->volume_intents, sizeof *c->volume_intents, map->volume, n);
-	carry(c->copies, old->copies, sizeof *c->copies, map->volume, n);
+	carry(c->desired.volumes, old->desired.volumes, sizeof *c->desired.volumes, map->volume, n);
+	carry(c->replicas.entries, old->replicas.entries, sizeof *c->replicas.entries, map->volume,
+	      n);
 	for (uint16_t v = 0; v < n; v++) {
-		c->copies[v].told = false;
+		c->replicas.entries[v].told = false;
 		if (map->volume[v] == UINT16_MAX)
 			restore_take_out(c, v);
 		else
@@ -166,10 +171,10 @@ static void carry_volumes(const struct core *old, struct core *c, const struct m
 	}
 	for (uint16_t v = 0; v < old->cfg.n_volumes; v++) {
 		const struct core_volume_config *was = &old->cfg.volumes[v];
-		struct volume_row row = {.id = was->id, .intent = old->volume_intents[v]};
+		struct volume_row row = {.id = was->id, .intent = old->desired.volumes[v]};
 
 		memcpy(row.name, was->name, NAME_SIZE);
-		if (!old->copies[v].doubt &&
+		if (!old->replicas.entries[v].doubt &&
 		    restore_find_volume(&c->cfg, was->name, was->id) == UINT16_MAX)
 			restore_put_away(c, &row);
 	}
@@ -208,9 +213,9 @@ static void carry_peer(const struct core *old, struct core *c, const struct map 
 /* Commands in hand name objects by index. */
 static void carry_requests(const struct core *old, struct core *c, const struct map *map)
 {
-	for (uint32_t q = 0; q < c->n_queue; q++) {
-		struct request *r = &c->queue[q].request;
-		const struct request *from = &old->queue[q].request;
+	for (uint32_t q = 0; q < c->requests.n_queued; q++) {
+		struct request *r = &c->requests.queue[q].request;
+		const struct request *from = &old->requests.queue[q].request;
 		bool monitor =
 			r->kind >= REQUEST_MONITOR_SUSPEND && r->kind <= REQUEST_MONITOR_UNFAIL;
 		bool volume = r->kind == REQUEST_VOLUME_PROMOTE;
@@ -234,13 +239,13 @@ static void carry_requests(const struct core *old, struct core *c, const struct 
 /* What is counted by index starts as in a new core. */
 static void reset_objects(struct core *c)
 {
-	memset(c->intents, 0, sizeof c->intents);
-	memset(c->groups, 0, sizeof c->groups);
-	memset(c->resources, 0, sizeof c->resources);
-	memset(c->monitor_intents, 0, sizeof c->monitor_intents);
-	memset(c->monitors, 0, sizeof c->monitors);
-	memset(c->volume_intents, 0, sizeof c->volume_intents);
-	memset(c->copies, 0, sizeof c->copies);
+	memset(c->desired.groups, 0, sizeof c->desired.groups);
+	memset(c->groups.entries, 0, sizeof c->groups.entries);
+	memset(c->groups.resources, 0, sizeof c->groups.resources);
+	memset(c->desired.monitors, 0, sizeof c->desired.monitors);
+	memset(c->monitors.entries, 0, sizeof c->monitors.entries);
+	memset(c->desired.volumes, 0, sizeof c->desired.volumes);
+	memset(c->replicas.entries, 0, sizeof c->replicas.entries);
 	restore_defaults(c);
 	group_init(c, NULL);
 }
@@ -263,15 +268,15 @@ static void carry_over(const struct core *old, struct core *c, const struct map 
 				has ? FENCE_CHECK_UNKNOWN : FENCE_CHECK_NONE;
 	}
 	fence_reset_verification(c);
-	if (c->ready_hash == c->cfg.config_hash)
+	if (c->reconfig.ready_hash == c->cfg.config_hash)
 		operate_config_ready(c, &(struct core_event){0});
 	own(c)->intent_digest = intent_digest(c);
-	own(c)->durable_digest = c->stored_digest =
+	own(c)->durable_digest = c->persist.digest =
 		0; /* of these indexes nothing was ever written */
 	own(c)->actual_digest = actual_digest(c, &c->peers[c->self]);
 	todo(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS | TODO_PERSIST);
 	todo(c, TODO_SEND);
-	memset(&c->out, 0, sizeof c->out);
+	memset(&c->heartbeat.out, 0, sizeof c->heartbeat.out);
 }
 
 int core_regroups(const struct core *c, const struct core_config *config)
@@ -296,7 +301,7 @@ int core_reconfigure(const struct core *old, const struct core_config *config, s
 		return r;
 	/* nothing that runs may be lost, and the others have to know of a change of nodes */
 	if (loses_something(old, config) ||
-	    (regroups && own(old)->installed.epoch && !old->cluster.regroups))
+	    (regroups && own(old)->installed.epoch && !old->desired.cluster.regroups))
 		return -EBUSY;
 	c = malloc(sizeof *c);
 	map = calloc(1, sizeof *map);

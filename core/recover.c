@@ -30,7 +30,7 @@ static uint16_t resource_of(const struct core_monitor_config *cfg)
 /* The group runs here and is not on its way to anything else. */
 static bool group_active(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	return g->run && g->state == GROUP_ONLINE && !g->restarting && !g->storage.access;
 }
@@ -48,7 +48,7 @@ static bool target_active(const struct core *c, const struct core_monitor_config
 	switch ((enum recovery_target)cfg->recovery) {
 	case RECOVER_RESOURCE:
 		return group_active(c, c->cfg.resources[cfg->target].group) &&
-		       c->resources[cfg->target].state == RESOURCE_ONLINE;
+		       c->groups.resources[cfg->target].state == RESOURCE_ONLINE;
 	case RECOVER_GROUP:
 		return group_active(c, cfg->target);
 	case RECOVER_NODE:
@@ -61,7 +61,7 @@ static bool target_active(const struct core *c, const struct core_monitor_config
 static bool any_restarting(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups[g].restarting)
+		if (c->groups.entries[g].restarting)
 			return true;
 	return false;
 }
@@ -69,7 +69,7 @@ static bool any_restarting(const struct core *c)
 /* Rule E21: a check that fails for want of a disk must not restart the group. */
 static bool lacks_storage(const struct core *c, uint16_t group)
 {
-	return c->groups[group].run && c->groups[group].storage.access;
+	return c->groups.entries[group].run && c->groups.entries[group].storage.access;
 }
 
 bool recover_pauses(const struct core *c, uint16_t monitor)
@@ -77,10 +77,10 @@ bool recover_pauses(const struct core *c, uint16_t monitor)
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
 	uint16_t group = group_of(c, cfg);
 
-	if (c->monitors[monitor].acting)
+	if (c->monitors.entries[monitor].acting)
 		return true;
 	if (group != UINT16_MAX)
-		return c->groups[group].restarting || lacks_storage(c, group);
+		return c->groups.entries[group].restarting || lacks_storage(c, group);
 	return cfg->recovery == RECOVER_NODE && any_restarting(c);
 }
 
@@ -130,7 +130,7 @@ static bool could_move(const struct core *c, const struct core_monitor_config *c
 static enum recovery_stage next_stage(const struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
-	const struct monitor *m = &c->monitors[monitor];
+	const struct monitor *m = &c->monitors.entries[monitor];
 	bool anything = cfg->recovery != RECOVER_NOTHING &&
 			(cfg->recovery != RECOVER_NODE || any_group_active(c));
 
@@ -154,7 +154,7 @@ static bool others_busy(const struct core *c, uint16_t monitor)
 		uint16_t theirs = group_of(c, other);
 
 		if (i != monitor && other->recovery != RECOVER_NOTHING &&
-		    (c->monitors[i].script || c->monitors[i].acting) &&
+		    (c->monitors.entries[i].script || c->monitors.entries[i].acting) &&
 		    (theirs == group || theirs == UINT16_MAX || group == UINT16_MAX))
 			return true;
 	}
@@ -181,9 +181,9 @@ static void restart(struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
 
-	c->monitors[monitor].restarts++;
+	c->monitors.entries[monitor].restarts++;
 	struct event *e = monitor_say(c, EVENT_MONITOR_RESTART, monitor,
-				      c->monitors[monitor].restarts, cfg->restarts);
+				      c->monitors.entries[monitor].restarts, cfg->restarts);
 	e->group = group_of(c, cfg);
 	e->resource = resource_of(cfg);
 	if (cfg->recovery == RECOVER_RESOURCE) {
@@ -199,7 +199,7 @@ static void restart(struct core *c, uint16_t monitor)
 static void fail_group(struct core *c, uint16_t group, uint16_t resource, uint16_t monitor)
 {
 	group_fail(c, group, resource, CAUSE_MONITOR);
-	c->groups[group].failed_by = (uint16_t)(monitor + 1);
+	c->groups.entries[group].failed_by = (uint16_t)(monitor + 1);
 }
 
 static void fail_over(struct core *c, uint16_t monitor)
@@ -207,9 +207,10 @@ static void fail_over(struct core *c, uint16_t monitor)
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
 	uint16_t group = group_of(c, cfg);
 
-	c->monitors[monitor].failovers++;
-	struct event *e = monitor_say(c, EVENT_MONITOR_FAILOVER, monitor,
-				      c->monitors[monitor].failovers, failover_limit(c, cfg));
+	c->monitors.entries[monitor].failovers++;
+	struct event *e =
+		monitor_say(c, EVENT_MONITOR_FAILOVER, monitor,
+			    c->monitors.entries[monitor].failovers, failover_limit(c, cfg));
 	e->group = group;
 	e->resource = resource_of(cfg);
 	if (group != UINT16_MAX) {
@@ -230,7 +231,7 @@ static void take_final(struct core *c, uint16_t monitor)
 		.monitor = monitor,
 	};
 
-	c->monitors[monitor].final = true;
+	c->monitors.entries[monitor].final = true;
 	if (cfg->final == FINAL_STOP_GROUP && origin.group == UINT16_MAX) {
 		for (origin.group = 0; origin.group < c->cfg.n_groups; origin.group++)
 			if (group_active(c, origin.group))
@@ -242,7 +243,7 @@ static void take_final(struct core *c, uint16_t monitor)
 
 static void act(struct core *c, uint16_t monitor, enum recovery_stage stage)
 {
-	c->monitors[monitor].acting = true;
+	c->monitors.entries[monitor].acting = true;
 	if (stage == STAGE_RESTART)
 		restart(c, monitor);
 	else if (stage == STAGE_FAILOVER)
@@ -261,14 +262,14 @@ static void say_script(struct core *c, uint16_t monitor, enum script_progress ho
 	struct event *e = monitor_say(c, EVENT_MONITOR_SCRIPT, monitor);
 
 	e->group = group_of(c, &c->cfg.monitors[monitor]);
-	e->arg[1] = c->monitors[monitor].stage;
+	e->arg[1] = c->monitors.entries[monitor].stage;
 	e->arg[2] = how;
 	core_say_text(e, text);
 }
 
 static void run_script(struct core *c, uint16_t monitor, enum recovery_stage stage)
 {
-	struct monitor *m = &c->monitors[monitor];
+	struct monitor *m = &c->monitors.entries[monitor];
 	struct core_action *a = core_act(c, CORE_ACTION_SCRIPT);
 
 	m->script = operation_next(c);
@@ -286,7 +287,7 @@ static void run_script(struct core *c, uint16_t monitor, enum recovery_stage sta
 
 static void skip(struct core *c, uint16_t monitor, enum monitor_skip why)
 {
-	struct monitor *m = &c->monitors[monitor];
+	struct monitor *m = &c->monitors.entries[monitor];
 
 	if (m->skips & 1U << why)
 		return;
@@ -303,11 +304,11 @@ static bool may_act(struct core *c, uint16_t monitor)
 		skip(c, monitor, SKIP_LEAVING);
 	else if (core_suspended(c))
 		skip(c, monitor, SKIP_SUSPENDED);
-	else if (c->monitors[monitor].untried)
+	else if (c->monitors.entries[monitor].untried)
 		skip(c, monitor, SKIP_NEW);
 	else if (others_busy(c, monitor))
 		skip(c, monitor, SKIP_BUSY);
-	else if (!c->lease_valid || !target_active(c, &c->cfg.monitors[monitor]))
+	else if (!c->lease.valid || !target_active(c, &c->cfg.monitors[monitor]))
 		skip(c, monitor, SKIP_INACTIVE);
 	else
 		return true;
@@ -317,7 +318,7 @@ static bool may_act(struct core *c, uint16_t monitor)
 static void recover(struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
-	struct monitor *m = &c->monitors[monitor];
+	struct monitor *m = &c->monitors.entries[monitor];
 	enum recovery_stage stage;
 
 	m->due = false;
@@ -340,7 +341,7 @@ static void recover(struct core *c, uint16_t monitor)
 /* The step itself, unless the reason for it has gone meanwhile. */
 static void after_script(struct core *c, uint16_t monitor, bool ok, const char *text)
 {
-	struct monitor *m = &c->monitors[monitor];
+	struct monitor *m = &c->monitors.entries[monitor];
 
 	say_script(c, monitor, ok ? SCRIPT_ENDED_WELL : SCRIPT_FAILED, text);
 	m->script = 0;
@@ -358,7 +359,7 @@ void recover_script_done(struct core *c, const struct core_event *event)
 	if (!event->script_done.operation)
 		return;
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++)
-		if (c->monitors[i].script == event->script_done.operation) {
+		if (c->monitors.entries[i].script == event->script_done.operation) {
 			after_script(c, i, event->script_done.ok, event->script_done.text);
 			return;
 		}
@@ -367,7 +368,7 @@ void recover_script_done(struct core *c, const struct core_event *event)
 void recover_step(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
-		struct monitor *m = &c->monitors[i];
+		struct monitor *m = &c->monitors.entries[i];
 
 		if (!m->acting || target_busy(c, &c->cfg.monitors[i]))
 			continue;
@@ -375,14 +376,14 @@ void recover_step(struct core *c)
 		todo(c, TODO_AGAIN);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
-		struct monitor *m = &c->monitors[i];
+		struct monitor *m = &c->monitors.entries[i];
 
 		if (m->script && ha_time_reached(m->script_deadline, c->now))
 			after_script(c, i, false, "did not end in time");
 		if (m->due && !m->script)
 			recover(c, i);
 		if (m->script)
-			c->monitors_deadline =
-				ha_time_min(c->monitors_deadline, m->script_deadline);
+			c->monitors.deadline =
+				ha_time_min(c->monitors.deadline, m->script_deadline);
 	}
 }

@@ -112,7 +112,7 @@ static bool has_begun(const struct core *c, const struct core_config *next)
 /* Who was away may have missed several steps: it has no view that would have to go on. */
 static bool fits(const struct core *c, const struct core_config *next)
 {
-	bool agreed = c->cluster.config_hash == next->config_hash || has_begun(c, next);
+	bool agreed = c->desired.cluster.config_hash == next->config_hash || has_begun(c, next);
 	bool meet = majorities_meet(&c->cfg, next) && !has_endless(&c->cfg, next) &&
 		    takeover_fits(&c->cfg, next);
 
@@ -174,9 +174,9 @@ static void begin_peer(struct core *c, uint8_t node)
 	struct peer *p = &c->peers[node];
 
 	p->excluded = p->included = own(c)->promised;
-	p->granted_clear = ha_time_add(c->now, lease_clear_us(c, c->lease_max_us));
-	if (!c->node_intents[node].version.epoch) /* else it had a row before it was removed */
-		c->node_intents[node] =
+	p->granted_clear = ha_time_add(c->now, lease_clear_us(c, c->lease.longest_us));
+	if (!c->desired.nodes[node].version.epoch) /* else it had a row before it was removed */
+		c->desired.nodes[node] =
 			(struct node_intent){.wanted = WANTED_ONLINE, .request.node = NODE_NONE};
 	own(c)->answers[node] = (struct answer){.id.node = NODE_NONE};
 }
@@ -189,9 +189,9 @@ static void end_peer(struct core *c, uint8_t node)
 	p->heard = p->verified = p->isolated = p->late = p->stalled = false;
 	p->paths = 0;
 	p->lease_until = p->quarantine_until = HA_TIME_ZERO;
-	c->disk.fresh &= ~node_bit(node);
-	c->disk.shown &= ~node_bit(node);
-	c->disk.apart &= ~node_bit(node);
+	c->qdisk.fresh &= ~node_bit(node);
+	c->qdisk.shown &= ~node_bit(node);
+	c->qdisk.apart &= ~node_bit(node);
 	own(c)->answers[node] = (struct answer){.id.node = NODE_NONE};
 }
 
@@ -200,11 +200,11 @@ static void give_up_view(struct core *c)
 {
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		c->peers[n].lease_until = HA_TIME_ZERO;
-	if (c->lease_valid)
+	if (c->lease.valid)
 		return;
 	own(c)->installed = (struct view){.coordinator = NODE_NONE};
 	own(c)->accepted.members = 0;
-	c->reaffirmed = false;
+	c->desired.recommitted = false;
 }
 
 /*
@@ -222,7 +222,7 @@ static bool only_removes(const struct core_config *a, const struct core_config *
 
 void regroup_carry(const struct core *old, struct core *c)
 {
-	c->only_removed = only_removes(&old->cfg, &c->cfg);
+	c->reconfig.only_removed = only_removes(&old->cfg, &c->cfg);
 	if (!view_lasts(old, &c->cfg))
 		give_up_view(c);
 	core_count_votes(c);
@@ -231,9 +231,9 @@ void regroup_carry(const struct core *old, struct core *c)
 
 		for (uint8_t t = old->cfg.n_nodes; t < c->cfg.n_nodes; t++)
 			p->fences[t].by = NODE_NONE;
-		if (!node_mask_has(c->all, n))
+		if (!node_mask_has(c->membership.configured, n))
 			end_peer(c, n);
-		else if (!node_mask_has(old->all, n))
+		else if (!node_mask_has(old->membership.configured, n))
 			begin_peer(c, n);
 		else if (!is_self(c, n) && p->verified)
 			p->mismatch = p->head.safety_hash != c->cfg.safety_hash;
@@ -241,16 +241,16 @@ void regroup_carry(const struct core *old, struct core *c)
 		if (old->cfg.takeover != c->cfg.takeover)
 			p->granted_clear = ha_time_max(
 				p->granted_clear,
-				ha_time_add(c->now, lease_clear_us(c, c->lease_max_us)));
+				ha_time_add(c->now, lease_clear_us(c, c->lease.longest_us)));
 	}
 }
 
 /* Rule J6: of the two configurations of a change `node` has the one, and this node the other. */
 static bool knows(const struct core *c, unsigned int node)
 {
-	uint64_t next = c->cluster.config_hash;
+	uint64_t next = c->desired.cluster.config_hash;
 
-	return c->cluster.regroups && c->peers[node].mismatch &&
+	return c->desired.cluster.regroups && c->peers[node].mismatch &&
 	       node_mask_has(own(c)->accepted.members, node) &&
 	       (c->cfg.config_hash == next) != (c->peers[node].head.config_hash == next);
 }
@@ -270,7 +270,7 @@ static uint64_t limit_us(const struct core *c)
 bool regroup_has_newer(const struct core *c, const struct vector_head *h)
 {
 	return h->config_hash == h->cluster.config_hash &&
-	       version_compare(&h->cluster.version, &c->cluster.version) > 0;
+	       version_compare(&h->cluster.version, &c->desired.cluster.version) > 0;
 }
 
 static bool is_ahead(const struct core *c, unsigned int node)
@@ -294,7 +294,7 @@ static bool is_taking_over(const struct core *c, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];
 
-	return !p->heard && p->head.pending_hash == c->cluster.config_hash &&
+	return !p->heard && p->head.pending_hash == c->desired.cluster.config_hash &&
 	       p->silence_us < limit_us(c);
 }
 
@@ -306,10 +306,10 @@ bool regroup_is_our_turn(const struct core *c)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, c->all & (node_bit(c->self) - 1)) {
+	node_mask_for_each (n, c->membership.configured & (node_bit(c->self) - 1)) {
 		const struct peer *p = &c->peers[n];
 
-		if (p->head.config_hash == c->cluster.config_hash)
+		if (p->head.config_hash == c->desired.cluster.config_hash)
 			continue;
 		if (p->heard ? node_mask_has(own(c)->installed.members, n) : is_taking_over(c, n))
 			return false;
@@ -322,7 +322,7 @@ ha_time regroup_until(const struct core *c)
 	ha_time until = HA_TIME_ZERO;
 	unsigned int n;
 
-	node_mask_for_each (n, c->cluster.regroups ? own(c)->installed.members : 0) {
+	node_mask_for_each (n, c->desired.cluster.regroups ? own(c)->installed.members : 0) {
 		if (!is_self(c, n) && is_changing_over(c, n))
 			until = ha_time_max(until,
 					    ha_time_add(c->peers[n].config_since, limit_us(c)));
@@ -334,12 +334,12 @@ ha_time regroup_until(const struct core *c)
 static void forget_removed(struct core *c)
 {
 	for (uint16_t m = 0; m < c->cfg.n_monitors; m++) {
-		struct monitor_intent *row = &c->monitor_intents[m];
+		struct monitor_intent *row = &c->desired.monitors[m];
 
-		if (!((row->suspended | row->failing) & ~c->all))
+		if (!((row->suspended | row->failing) & ~c->membership.configured))
 			continue;
-		row->suspended &= c->all;
-		row->failing &= c->all;
+		row->suspended &= c->membership.configured;
+		row->failing &= c->membership.configured;
 		row->version = intent_next_version(c);
 	}
 }
@@ -351,7 +351,7 @@ static void forget_removed(struct core *c)
 static bool is_settled(const struct core *c)
 {
 	node_mask members = own(c)->installed.members;
-	node_mask whose = c->cluster.fences ? members : core_voters(c);
+	node_mask whose = c->desired.cluster.fences ? members : core_voters(c);
 	unsigned int n;
 
 	node_mask_for_each (n, whose) {
@@ -359,7 +359,7 @@ static bool is_settled(const struct core *c)
 
 		if (!node_mask_has(members, n) || h->safety_hash != c->cfg.safety_hash ||
 		    (!is_self(c, n) &&
-		     version_compare(&h->cluster.version, &c->cluster.version) != 0))
+		     version_compare(&h->cluster.version, &c->desired.cluster.version) != 0))
 			return false;
 	}
 	return core_majority(c, members); /* a half would lose what it has by fencing */
@@ -367,22 +367,22 @@ static bool is_settled(const struct core *c)
 
 void regroup_settle(struct core *c, bool others_off)
 {
-	if (!c->cluster.regroups || !core_decides(c) ||
-	    c->cluster.config_hash != c->cfg.config_hash || !is_settled(c) ||
-	    (c->cluster.fences && !others_off))
+	if (!c->desired.cluster.regroups || !core_decides(c) ||
+	    c->desired.cluster.config_hash != c->cfg.config_hash || !is_settled(c) ||
+	    (c->desired.cluster.fences && !others_off))
 		return;
 	forget_removed(c);
-	c->cluster.version = intent_next_version(c);
+	c->desired.cluster.version = intent_next_version(c);
 	/* rule J9: an arbiter decides only when fencing does so for nobody any more */
-	c->cluster.regroups = c->cluster.fences && c->cfg.arbiter;
-	c->cluster.fences = false;
+	c->desired.cluster.regroups = c->desired.cluster.fences && c->cfg.arbiter;
+	c->desired.cluster.fences = false;
 	intent_changed(c);
 }
 
 /* Rule J3: of who goes by other nodes than we nothing else counts; but this was agreed on. */
 const struct cluster_intent *regroup_agreed(const struct core *c)
 {
-	const struct cluster_intent *newest = &c->cluster;
+	const struct cluster_intent *newest = &c->desired.cluster;
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct cluster_intent *row = &c->peers[n].head.cluster;

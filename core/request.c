@@ -111,7 +111,7 @@ static bool request_valid(const struct core *c, const struct request *r)
 
 static uint64_t node_order(const struct core *c, uint8_t node)
 {
-	const struct request_id *id = &c->node_intents[node].request;
+	const struct request_id *id = &c->desired.nodes[node].request;
 
 	return 1 + ((uint64_t)id->number << 8 | id->node);
 }
@@ -119,8 +119,8 @@ static uint64_t node_order(const struct core *c, uint8_t node)
 static uint64_t resource_order(const struct core *c, uint16_t resource)
 {
 	uint16_t group = c->cfg.resources[resource].group;
-	unsigned int i = (unsigned int)resource - c->groups[group].first;
-	const struct group_intent *row = &c->intents[group];
+	unsigned int i = (unsigned int)resource - c->groups.entries[group].first;
+	const struct group_intent *row = &c->desired.groups[group];
 
 	return 1 + ((uint64_t)row->attempt << 1 | row_stops(row, i));
 }
@@ -131,7 +131,7 @@ uint64_t core_newest(const struct core *c, const struct request *r)
 
 	switch (about(r)) {
 	case ABOUT_GROUP:
-		return 1 + (uint64_t)c->intents[r->group].attempt;
+		return 1 + (uint64_t)c->desired.groups[r->group].attempt;
 	case ABOUT_RESOURCE:
 		return resource_order(c, r->object);
 	case ABOUT_NODE:
@@ -193,7 +193,7 @@ static void answer_token(struct core *c, uint64_t token, const struct request *r
 
 static void enqueue(struct core *c, const struct request *r, uint64_t token, bool restarted)
 {
-	c->queue[c->n_queue++] =
+	c->requests.queue[c->requests.n_queued++] =
 		(struct pending_request){.request = *r,
 					 .token = token,
 					 .deadline = ha_time_add(c->now, c->cfg.request_timeout_us),
@@ -202,7 +202,7 @@ static void enqueue(struct core *c, const struct request *r, uint64_t token, boo
 
 void request_enter(struct core *c, const struct core_event *event)
 {
-	bool stopped = own(c)->mode == NODE_MODE_STOPPED && !c->leave;
+	bool stopped = own(c)->mode == NODE_MODE_STOPPED && !c->node.leave_requested;
 	struct request r = {
 		.kind = event->request.kind,
 		.target = event->request.target,
@@ -210,7 +210,7 @@ void request_enter(struct core *c, const struct core_event *event)
 		.object = event->request.object,
 		.ratio = event->request.ratio,
 		.value = event->request.value,
-		.id = {own(c)->incarnation, ++c->last_number, c->self},
+		.id = {own(c)->incarnation, ++c->requests.last_number, c->self},
 	};
 	struct event *e = core_say(c, EVENT_REQUEST_RECEIVED, about_node(&r));
 
@@ -223,7 +223,7 @@ void request_enter(struct core *c, const struct core_event *event)
 		answer_token(c, event->request.token, &r, ANSWER_BAD_TARGET);
 	} else if (r.kind == REQUEST_FENCE_CONFIRM) { /* a word of here, for nobody to carry out */
 		answer_token(c, event->request.token, &r, waive_confirm(c, &r));
-	} else if (c->n_queue == REQUESTS_MAX) {
+	} else if (c->requests.n_queued == REQUESTS_MAX) {
 		answer_token(c, event->request.token, &r, ANSWER_BUSY);
 	} else if (r.kind == REQUEST_NODE_START && is_self(c, r.target) && stopped) {
 		answer_token(c, event->request.token, &r, ANSWER_ACCEPTED);
@@ -240,8 +240,8 @@ void request_enter(struct core *c, const struct core_event *event)
 
 void request_tell(const struct core *c, struct vector_head *h)
 {
-	if (c->n_queue)
-		h->request = c->queue[0].request;
+	if (c->requests.n_queued)
+		h->request = c->requests.queue[0].request;
 	h->n_answers = 0;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		if (is_coordinator(c) && own(c)->answers[n].id.number)
@@ -256,7 +256,7 @@ static bool already_written(const struct core *c, const struct request *r)
 	uint16_t group = about_group(c, r);
 
 	if (group != UINT16_MAX)
-		return request_is(&c->intents[group].request, &r->id);
+		return request_is(&c->desired.groups[group].request, &r->id);
 	return operate_written(c, r) || monitor_written(c, r) || copies_written(c, r);
 }
 
@@ -305,8 +305,8 @@ static bool is_contested(const struct core *c, const struct request *r)
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct answer *a = &own(c)->answers[n];
 		const struct request *other =
-			is_self(c, n) ? &c->queue[0].request : &c->peers[n].head.request;
-		bool open = is_self(c, n) ? c->n_queue > 0 : c->peers[n].heard;
+			is_self(c, n) ? &c->requests.queue[0].request : &c->peers[n].head.request;
+		bool open = is_self(c, n) ? c->requests.n_queued > 0 : c->peers[n].heard;
 
 		if (open && n != r->id.node && a->id.number && a->code == ANSWER_NONE &&
 		    request_is(&other->id, &a->id) && request_valid(c, other) &&
@@ -353,17 +353,18 @@ static void coordinate(struct core *c, const struct request *r)
  */
 static bool config_is_durable(const struct core *c, const struct request_id *id)
 {
-	const struct request *r =
-		is_self(c, id->node) ? &c->queue[0].request : &c->peers[id->node].head.request;
+	const struct request *r = is_self(c, id->node) ? &c->requests.queue[0].request
+						       : &c->peers[id->node].head.request;
 	unsigned int n;
 
 	if (r->kind != REQUEST_CONFIG || !request_is(&r->id, id) ||
-	    !request_is(id, &c->cluster.request) || own(c)->durable_digest != own(c)->intent_digest)
+	    !request_is(id, &c->desired.cluster.request) ||
+	    own(c)->durable_digest != own(c)->intent_digest)
 		return false;
 	node_mask_for_each (n, own(c)->installed.members & ~node_bit(c->self)) {
 		const struct vector_head *h = &c->peers[n].head;
 
-		if (h->config_hash != c->cluster.config_hash &&
+		if (h->config_hash != c->desired.cluster.config_hash &&
 		    (h->durable_digest != own(c)->intent_digest || !core_settled(c, n)))
 			return false;
 	}
@@ -389,12 +390,12 @@ static void finish_answers(struct core *c)
 
 static void queue_pop(struct core *c, uint8_t code)
 {
-	if (c->queue[0].restarted && code == ANSWER_NOTHING_TO_DO)
+	if (c->requests.queue[0].restarted && code == ANSWER_NOTHING_TO_DO)
 		code = ANSWER_ACCEPTED; /* what was to be done began when it entered */
-	answer_token(c, c->queue[0].token, &c->queue[0].request, code);
-	c->n_queue--;
-	for (uint32_t i = 0; i < c->n_queue; i++)
-		c->queue[i] = c->queue[i + 1];
+	answer_token(c, c->requests.queue[0].token, &c->requests.queue[0].request, code);
+	c->requests.n_queued--;
+	for (uint32_t i = 0; i < c->requests.n_queued; i++)
+		c->requests.queue[i] = c->requests.queue[i + 1];
 	todo(c, TODO_AGAIN);
 }
 
@@ -435,8 +436,9 @@ static const struct answer *find_answer(const struct core *c, uint8_t from,
  */
 static bool is_carried_out(const struct core *c, uint8_t by, const struct request *r)
 {
-	return c->cluster.regroups && r->kind == REQUEST_CONFIG && !is_self(c, by) &&
-	       request_is(&c->cluster.request, &r->id) && c->peers[by].head.config_hash == r->value;
+	return c->desired.cluster.regroups && r->kind == REQUEST_CONFIG && !is_self(c, by) &&
+	       request_is(&c->desired.cluster.request, &r->id) &&
+	       c->peers[by].head.config_hash == r->value;
 }
 
 static bool starts(uint8_t kind)
@@ -450,23 +452,23 @@ static void follow_own(struct core *c)
 	const struct answer *a;
 
 	/* rule C4: its object has gone with another configuration */
-	while (c->n_queue && !request_valid(c, &c->queue[0].request))
+	while (c->requests.n_queued && !request_valid(c, &c->requests.queue[0].request))
 		queue_pop(c, ANSWER_BAD_TARGET);
-	if (!c->n_queue)
+	if (!c->requests.n_queued)
 		return;
 	if (from == NODE_NONE) {
 		/* a start may be what brings the quorum: it waits for those who are coming */
-		if (!starts(c->queue[0].request.kind) ||
-		    ha_time_reached(c->queue[0].deadline, c->now))
+		if (!starts(c->requests.queue[0].request.kind) ||
+		    ha_time_reached(c->requests.queue[0].deadline, c->now))
 			queue_pop(c, ANSWER_NO_QUORUM);
 		return;
 	}
-	a = find_answer(c, from, &c->queue[0].request.id);
+	a = find_answer(c, from, &c->requests.queue[0].request.id);
 	if (a)
 		queue_pop(c, a->code);
-	else if (is_carried_out(c, from, &c->queue[0].request))
+	else if (is_carried_out(c, from, &c->requests.queue[0].request))
 		queue_pop(c, ANSWER_ACCEPTED);
-	else if (ha_time_reached(c->queue[0].deadline, c->now))
+	else if (ha_time_reached(c->requests.queue[0].deadline, c->now))
 		queue_pop(c, ANSWER_TIMEOUT);
 }
 
@@ -481,14 +483,15 @@ static bool wants_start(const struct core *c, const struct request *r)
 /* A row tells this node to leave, or to come back. */
 static void obey_node_row(struct core *c)
 {
-	const struct node_intent *row = &c->node_intents[c->self];
+	const struct node_intent *row = &c->desired.nodes[c->self];
 
-	if (!row->version.epoch || (row->incarnation != own(c)->incarnation &&
-				    (!c->stopped_life || row->incarnation < c->stopped_life)))
+	if (!row->version.epoch ||
+	    (row->incarnation != own(c)->incarnation &&
+	     (!c->node.stopped_incarnation || row->incarnation < c->node.stopped_incarnation)))
 		return;
-	if (c->stop_service && request_is(&row->request, &c->stop_request))
+	if (c->node.stop_latched && request_is(&row->request, &c->node.stop_request))
 		return; /* it is from before a final action stopped us */
-	if (row->wanted != WANTED_ONLINE || c->leave)
+	if (row->wanted != WANTED_ONLINE || c->node.leave_requested)
 		return;
 	if (own(c)->mode == NODE_MODE_STOPPED)
 		mode_restart(c);
@@ -506,12 +509,13 @@ static void come_by_request(struct core *c)
 		const struct peer *p = &c->peers[n];
 		const struct request *r = &p->head.request;
 
-		if (own(c)->mode != NODE_MODE_STOPPED || c->leave)
+		if (own(c)->mode != NODE_MODE_STOPPED || c->node.leave_requested)
 			return;
 		if (is_self(c, n) || !p->heard || p->mismatch || !wants_start(c, r) ||
-		    r->id.node != n || request_is(&r->id, &c->come_request) || came_second(c, r))
+		    r->id.node != n || request_is(&r->id, &c->node.start_request) ||
+		    came_second(c, r))
 			continue;
-		c->come_request = r->id;
+		c->node.start_request = r->id;
 		mode_restart(c);
 	}
 }
@@ -522,7 +526,7 @@ void request_step(struct core *c)
 {
 	obey_node_row(c);
 	come_by_request(c);
-	if (is_coordinator(c) && c->reaffirmed) {
+	if (is_coordinator(c) && c->desired.recommitted) {
 		/* who has promised a newer view must not write rows of this one (N2) */
 		bool may_write = core_decides(c);
 
@@ -533,8 +537,8 @@ void request_step(struct core *c)
 			    p->head.request.kind != REQUEST_NONE && p->head.request.id.node == n)
 				coordinate(c, &p->head.request);
 		}
-		if (may_write && c->n_queue)
-			coordinate(c, &c->queue[0].request);
+		if (may_write && c->requests.n_queued)
+			coordinate(c, &c->requests.queue[0].request);
 		finish_answers(c);
 	}
 	follow_own(c);
@@ -542,7 +546,7 @@ void request_step(struct core *c)
 
 ha_time request_deadline(const struct core *c)
 {
-	return c->n_queue ? c->queue[0].deadline : HA_TIME_NEVER;
+	return c->requests.n_queued ? c->requests.queue[0].deadline : HA_TIME_NEVER;
 }
 
 /*
@@ -586,7 +590,7 @@ static bool all_offline(const struct core *c, uint16_t group)
 /* The group runs by order, and only there: what is to change can change in place. */
 static bool settled(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	return row->owner != NODE_NONE && active_on(c, group) == row->owner &&
 	       !place_failed(c, group, row->owner);
@@ -606,16 +610,16 @@ static bool has_failed(const struct core *c, uint16_t first, uint16_t end, uint8
 
 static bool group_has_failed(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
-	return has_failed(c, g->first, (uint16_t)(g->first + g->n), c->intents[group].owner);
+	return has_failed(c, g->first, (uint16_t)(g->first + g->n), c->desired.groups[group].owner);
 }
 
 /* Where the group is well, or is sent from there; NODE_NONE: it can still start where an order
  * says. */
 static uint8_t running_on(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	if (row->wanted != WANTED_ONLINE || !settled(c, group) || group_has_failed(c, group))
 		return NODE_NONE;
@@ -655,8 +659,8 @@ static uint8_t check_team(const struct core *c, uint16_t group, uint8_t target)
 
 	for (uint16_t g = 0; target != NODE_NONE && g < c->cfg.n_groups; g++)
 		if (code == ANSWER_NONE && team_has(c, group, g) &&
-		    c->intents[g].owner != NODE_NONE && c->intents[g].wanted == WANTED_ONLINE &&
-		    check_target(c, g, target))
+		    c->desired.groups[g].owner != NODE_NONE &&
+		    c->desired.groups[g].wanted == WANTED_ONLINE && check_target(c, g, target))
 			code = ANSWER_TOGETHER;
 	return code;
 }
@@ -682,7 +686,7 @@ static uint8_t check_start(const struct core *c, uint16_t group, uint8_t target)
 /* An order: whatever is known of failures is forgotten (rules G6, G8, G10). */
 static void write_group_row(struct core *c, const struct request *r, uint16_t group, uint8_t wanted)
 {
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 
 	row->version = intent_next_version(c);
 	row->request = r->id;
@@ -690,21 +694,21 @@ static void write_group_row(struct core *c, const struct request *r, uint16_t gr
 	row->paused = false;
 	row->attempt = next_attempt(row->attempt);
 	row->failovers = 0;
-	c->groups[group].retries = 0;
+	c->groups.entries[group].retries = 0;
 	intent_changed(c);
 }
 
 /* As write_group_row(), and the group is placed anew, best at `target`. */
 static void place_anew(struct core *c, const struct request *r, uint16_t group, uint8_t target)
 {
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 
 	if (row->owner != NODE_NONE)
-		c->groups[group].last_owner = row->owner;
+		c->groups.entries[group].last_owner = row->owner;
 	row->owner = NODE_NONE;
 	row->target = target;
 	row->cause = CAUSE_ADMIN;
-	c->groups[group].under_way = true;
+	c->groups.entries[group].under_way = true;
 	write_group_row(c, r, group, WANTED_ONLINE);
 }
 
@@ -712,8 +716,8 @@ static void place_anew(struct core *c, const struct request *r, uint16_t group, 
 
 static bool any_stopped(const struct core *c, uint16_t group)
 {
-	for (uint16_t i = 0; i < c->groups[group].n; i++)
-		if (row_stops(&c->intents[group], i))
+	for (uint16_t i = 0; i < c->groups.entries[group].n; i++)
+		if (row_stops(&c->desired.groups[group], i))
 			return true;
 	return false;
 }
@@ -732,9 +736,9 @@ static bool depends(const struct core *c, uint16_t dependent, uint16_t on)
  * cleared. True if one has changed. */
 static bool mark(struct core *c, uint16_t index, bool stopped)
 {
-	uint16_t group = c->cfg.resources[index].group, first = c->groups[group].first;
-	uint16_t end = (uint16_t)(first + c->groups[group].n);
-	struct group_intent *row = &c->intents[group];
+	uint16_t group = c->cfg.resources[index].group, first = c->groups.entries[group].first;
+	uint16_t end = (uint16_t)(first + c->groups.entries[group].n);
+	struct group_intent *row = &c->desired.groups[group];
 	bool concerned[RESOURCES_MAX] = {false}, changed = false;
 
 	concerned[index] = true;
@@ -756,14 +760,14 @@ static bool mark(struct core *c, uint16_t index, bool stopped)
 static uint8_t command_resource_start(struct core *c, const struct request *r)
 {
 	uint16_t group = c->cfg.resources[r->object].group;
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 	uint8_t code = check_start(c, group, r->target);
 
 	if (code != ANSWER_NONE)
 		return code;
 	bool wanted = row->wanted == WANTED_ONLINE, here = settled(c, group);
 	bool failed = here && has_failed(c, r->object, (uint16_t)(r->object + 1), row->owner);
-	for (uint16_t i = 0; !wanted && i < c->groups[group].n; i++)
+	for (uint16_t i = 0; !wanted && i < c->groups.entries[group].n; i++)
 		row_set_stop(row, i, true);
 	if (!mark(c, r->object, false) && wanted && here && !failed)
 		return ANSWER_NOTHING_TO_DO;
@@ -777,7 +781,7 @@ static uint8_t command_resource_start(struct core *c, const struct request *r)
 static uint8_t command_resource_stop(struct core *c, const struct request *r)
 {
 	uint16_t group = c->cfg.resources[r->object].group;
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 	bool stuck = row->owner != NODE_NONE &&
 		     core_resource_state(c, r->object, row->owner) == RESOURCE_STOP_FAILED;
 
@@ -795,7 +799,7 @@ static uint8_t command_resource_stop(struct core *c, const struct request *r)
 
 static uint8_t command_group_start(struct core *c, const struct request *r)
 {
-	struct group_intent *row = &c->intents[r->group];
+	struct group_intent *row = &c->desired.groups[r->group];
 	uint8_t code = check_start(c, r->group, r->target);
 	bool whole = !any_stopped(c, r->group);
 
@@ -817,12 +821,13 @@ static uint8_t command_group_start(struct core *c, const struct request *r)
 
 static uint8_t command_group_stop(struct core *c, const struct request *r)
 {
-	struct group_intent *row = &c->intents[r->group];
+	struct group_intent *row = &c->desired.groups[r->group];
 
 	if (row->wanted == WANTED_OFFLINE && all_offline(c, r->group))
 		return ANSWER_NOTHING_TO_DO;
 	row->wanted = WANTED_OFFLINE;
-	c->groups[r->group].last_owner = NODE_NONE; /* who starts it again moves it from nowhere */
+	c->groups.entries[r->group].last_owner =
+		NODE_NONE; /* who starts it again moves it from nowhere */
 	/* rule G13: who waits keeps its owner; the order is in the row all the same */
 	if (row->owner != NODE_NONE && wait_stop_for(c, r->group) == UINT16_MAX)
 		row->owner = NODE_NONE;
@@ -838,7 +843,7 @@ static uint8_t command_group_stop(struct core *c, const struct request *r)
  */
 static uint8_t command_group_pause(struct core *c, const struct request *r)
 {
-	struct group_intent *row = &c->intents[r->group];
+	struct group_intent *row = &c->desired.groups[r->group];
 	uint8_t at = row->owner != NODE_NONE ? row->owner : active_on(c, r->group);
 	bool named = row->target != NODE_NONE && row->cause == CAUSE_ADMIN;
 
@@ -851,9 +856,9 @@ static uint8_t command_group_pause(struct core *c, const struct request *r)
 	row->cause = named ? CAUSE_ADMIN : CAUSE_CHANGE;
 	if (row->target == NODE_NONE)
 		row->target = at;
-	c->groups[r->group].under_way = true;
+	c->groups.entries[r->group].under_way = true;
 	if (row->owner != NODE_NONE && wait_stop_for(c, r->group) == UINT16_MAX) {
-		c->groups[r->group].last_owner = row->owner;
+		c->groups.entries[r->group].last_owner = row->owner;
 		row->owner = NODE_NONE;
 	}
 	intent_changed(c);
@@ -889,7 +894,7 @@ bool command_set_target(struct core *c, uint16_t group, uint8_t target, uint8_t 
 	bool any = false;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct group_intent *row = &c->intents[g];
+		struct group_intent *row = &c->desired.groups[g];
 
 		if (!team_has(c, group, g) || row->wanted != WANTED_ONLINE ||
 		    row->owner == NODE_NONE || (row->owner == target && !team_is_sent(row)))
@@ -905,11 +910,11 @@ bool command_set_target(struct core *c, uint16_t group, uint8_t target, uint8_t 
 /* The group's team goes with it, also to a node where one of them has failed before. */
 static void move_anew(struct core *c, const struct request *r, uint8_t target)
 {
-	struct group_intent *row = &c->intents[r->group];
+	struct group_intent *row = &c->desired.groups[r->group];
 	bool any = team_is_sent(row) && row->owner == target; /* it is still on `target` */
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		struct group_intent *other = &c->intents[g];
+		struct group_intent *other = &c->desired.groups[g];
 
 		if (g == r->group || !team_has(c, r->group, g) || other->owner == NODE_NONE)
 			continue;
@@ -932,15 +937,15 @@ static uint8_t command_group_move(struct core *c, const struct request *r)
 
 	if (code != ANSWER_NONE)
 		return code;
-	if (c->intents[r->group].wanted != WANTED_ONLINE)
+	if (c->desired.groups[r->group].wanted != WANTED_ONLINE)
 		return ANSWER_OFFLINE;
 	if (target == NODE_NONE)
 		target = next_target(c, r->group, current);
 	if (target == NODE_NONE)
 		return ANSWER_NO_TARGET;
 	/* one that a former order takes away from there is to come back */
-	if (target == current && target == c->intents[r->group].owner &&
-	    !team_is_sent(&c->intents[r->group]))
+	if (target == current && target == c->desired.groups[r->group].owner &&
+	    !team_is_sent(&c->desired.groups[r->group]))
 		return ANSWER_NOTHING_TO_DO;
 	if (current != NODE_NONE && current != target && place_unproven(c))
 		return ANSWER_UNPROVEN; /* it would be stopped, and could not be started again */

@@ -53,13 +53,14 @@ uint16_t restore_find_volume(const struct core_config *cfg, const char name[NAME
 /* Keeps the row of a volume that is not configured; without room, in the place of the oldest. */
 void restore_put_away(struct core *c, const struct volume_row *row)
 {
-	struct volume_row *at = &c->past[0];
+	struct volume_row *at = &c->replicas.retired[0];
 
-	for (uint16_t i = 1; c->n_past == VOLUMES_MAX && i < VOLUMES_MAX; i++)
-		if (version_compare(&c->past[i].intent.version, &at->intent.version) < 0)
-			at = &c->past[i];
-	if (c->n_past < VOLUMES_MAX)
-		at = &c->past[c->n_past++];
+	for (uint16_t i = 1; c->replicas.n_retired == VOLUMES_MAX && i < VOLUMES_MAX; i++)
+		if (version_compare(&c->replicas.retired[i].intent.version, &at->intent.version) <
+		    0)
+			at = &c->replicas.retired[i];
+	if (c->replicas.n_retired < VOLUMES_MAX)
+		at = &c->replicas.retired[c->replicas.n_retired++];
 	*at = *row;
 }
 
@@ -67,11 +68,12 @@ void restore_take_out(struct core *c, uint16_t volume)
 {
 	const struct core_volume_config *v = &c->cfg.volumes[volume];
 
-	for (uint16_t i = 0; i < c->n_past; i++) {
-		if (c->past[i].id != v->id || !name_is(c->past[i].name, v->name))
+	for (uint16_t i = 0; i < c->replicas.n_retired; i++) {
+		if (c->replicas.retired[i].id != v->id ||
+		    !name_is(c->replicas.retired[i].name, v->name))
 			continue;
-		c->volume_intents[volume] = c->past[i].intent;
-		c->past[i] = c->past[--c->n_past];
+		c->desired.volumes[volume] = c->replicas.retired[i].intent;
+		c->replicas.retired[i] = c->replicas.retired[--c->replicas.n_retired];
 		return;
 	}
 }
@@ -97,7 +99,7 @@ static uint16_t first_resource(const struct durable_state *d, uint16_t group)
 /* Rule G12: bit i of a row meant the resource of that name, wherever it is now. */
 static void map_stopped(struct core *c, const struct durable_state *d, uint16_t then, uint16_t now)
 {
-	struct group_intent *row = &c->intents[now];
+	struct group_intent *row = &c->desired.groups[now];
 	uint16_t first = first_resource(d, then), k = 0;
 
 	memset(row->stopped, 0, sizeof row->stopped);
@@ -131,12 +133,12 @@ static void restore_groups(struct core *c, const struct durable_state *durable,
 		uint16_t g = restore_find_group(&c->cfg, durable->group_names[i]);
 
 		if (g == UINT16_MAX ||
-		    !is_newer(c, &durable->group_intents[i].version, &c->intents[g].version))
+		    !is_newer(c, &durable->group_intents[i].version, &c->desired.groups[g].version))
 			continue;
-		c->intents[g] = durable->group_intents[i];
-		c->intents[g].request = map_request(map, c->intents[g].request);
-		c->intents[g].owner = map_node(map, c->intents[g].owner);
-		c->intents[g].target = map_node(map, c->intents[g].target);
+		c->desired.groups[g] = durable->group_intents[i];
+		c->desired.groups[g].request = map_request(map, c->desired.groups[g].request);
+		c->desired.groups[g].owner = map_node(map, c->desired.groups[g].owner);
+		c->desired.groups[g].target = map_node(map, c->desired.groups[g].target);
 		map_stopped(c, durable, i, g);
 	}
 }
@@ -159,9 +161,9 @@ static void restore_monitors(struct core *c, const struct durable_state *durable
 		struct monitor_intent *row;
 
 		if (m == UINT16_MAX || !is_newer(c, &durable->monitor_intents[i].version,
-						 &c->monitor_intents[m].version))
+						 &c->desired.monitors[m].version))
 			continue;
-		row = &c->monitor_intents[m];
+		row = &c->desired.monitors[m];
 		*row = durable->monitor_intents[i];
 		row->request = map_request(map, row->request);
 		row->suspended = map_nodes(map, row->suspended);
@@ -185,8 +187,8 @@ static void restore_volumes(struct core *c, const struct durable_state *durable,
 		uint16_t v = restore_find_volume(&c->cfg, row.name, row.id);
 
 		if (v != UINT16_MAX &&
-		    is_newer(c, &row.intent.version, &c->volume_intents[v].version))
-			c->volume_intents[v] = row.intent;
+		    is_newer(c, &row.intent.version, &c->desired.volumes[v].version))
+			c->desired.volumes[v] = row.intent;
 	}
 }
 
@@ -201,14 +203,14 @@ static void recall_volumes(struct core *c, const struct durable_state *durable,
 		if (v == UINT16_MAX)
 			restore_put_away(c, &row);
 		else
-			c->copies[v].doubt = 0;
+			c->replicas.entries[v].doubt = 0;
 	}
 }
 
 void restore_defaults(struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		c->intents[g] = (struct group_intent){
+		c->desired.groups[g] = (struct group_intent){
 			.wanted = c->cfg.groups[g].autostart ? WANTED_ONLINE : WANTED_OFFLINE,
 			.owner = NODE_NONE,
 			.target = NODE_NONE,
@@ -216,10 +218,10 @@ void restore_defaults(struct core *c)
 			.request.node = NODE_NONE,
 		};
 	for (uint16_t m = 0; m < MONITORS_MAX; m++)
-		c->monitor_intents[m].request.node = NODE_NONE;
+		c->desired.monitors[m].request.node = NODE_NONE;
 	/* whoever makes a new volume sees to it that its copies are the same, or not whole */
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		c->volume_intents[v] = (struct volume_intent){
+		c->desired.volumes[v] = (struct volume_intent){
 			.current = c->cfg.volumes[v].copies,
 			.by = NODE_NONE,
 			.request.node = NODE_NONE,
@@ -233,10 +235,10 @@ static void restore_nodes(struct core *c, const struct durable_state *durable,
 		uint8_t n = map->now[i];
 
 		if (n == NODE_NONE ||
-		    !is_newer(c, &durable->node_intents[i].version, &c->node_intents[n].version))
+		    !is_newer(c, &durable->node_intents[i].version, &c->desired.nodes[n].version))
 			continue;
-		c->node_intents[n] = durable->node_intents[i];
-		c->node_intents[n].request = map_request(map, durable->node_intents[i].request);
+		c->desired.nodes[n] = durable->node_intents[i];
+		c->desired.nodes[n].request = map_request(map, durable->node_intents[i].request);
 	}
 }
 
@@ -247,10 +249,10 @@ static void restore_rows(struct core *c, const struct durable_state *durable,
 	restore_monitors(c, durable, map);
 	restore_volumes(c, durable, map);
 	restore_nodes(c, durable, map);
-	if (!is_newer(c, &durable->cluster.version, &c->cluster.version))
+	if (!is_newer(c, &durable->cluster.version, &c->desired.cluster.version))
 		return;
-	c->cluster = durable->cluster;
-	c->cluster.request = map_request(map, c->cluster.request);
+	c->desired.cluster = durable->cluster;
+	c->desired.cluster.request = map_request(map, c->desired.cluster.request);
 	ratio_begin(c, durable->ratio_left_us); /* restarts must not make it last for ever (R6) */
 }
 
@@ -278,11 +280,11 @@ void restore_intents(struct core *c, const struct durable_state *durable)
 
 	restore_defaults(c);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		c->node_intents[n] = (struct node_intent){
+		c->desired.nodes[n] = (struct node_intent){
 			.wanted = WANTED_ONLINE,
 			.request.node = NODE_NONE,
 		};
-	c->cluster.request.node = NODE_NONE;
+	c->desired.cluster.request.node = NODE_NONE;
 	own(c)->blank = true;
 	copies_forget(c);
 	if (!durable)
@@ -300,7 +302,7 @@ void restore_intents(struct core *c, const struct durable_state *durable)
 		own(c)->blank = own(c)->blank && !durable->known[i];
 		p->known_stamp = durable->known_stamp[i];
 		if (is_self(c, map.now[i]))
-			c->pair.stop_mark = durable->known_blank[i]; /* rule A12 */
+			c->arbiter.pair.stop_mark = durable->known_blank[i]; /* rule A12 */
 		else
 			p->blank = durable->known_blank[i];
 	}

@@ -30,8 +30,10 @@ static bool same_config(const struct core_config *a, const struct core_config *b
 /* The disk has what this core was told that it has, and nothing that another life wrote. */
 static bool same_life(const struct core *c, const struct durable_state *durable)
 {
-	return c->ready && durable && durable->incarnation == own(c)->incarnation &&
-	       durable->epoch_reserve >= c->reserve && durable->generation <= c->generation;
+	return c->node.incarnation_stored && durable &&
+	       durable->incarnation == own(c)->incarnation &&
+	       durable->epoch_reserve >= c->persist.epoch_reserve &&
+	       durable->generation <= c->persist.generation;
 }
 
 /* The system of this node told the agent to leave, or it did so by itself: whoever started an agent
@@ -41,24 +43,25 @@ static bool takes_part(const struct core *c)
 {
 	uint8_t mode = own(c)->mode;
 
-	return (mode == NODE_MODE_ONLINE || mode == NODE_MODE_STOPPING) && !c->leave &&
-	       !c->stop_service && !c->power_given;
+	return (mode == NODE_MODE_ONLINE || mode == NODE_MODE_STOPPING) &&
+	       !c->node.leave_requested && !c->node.stop_latched && !c->node.power_issued;
 }
 
 /* Answers to the former agent's questions are lost: the count of rule A5 begins anew. */
 static void drop_questions(struct core *c)
 {
-	c->alone_since = HA_TIME_ZERO;
-	c->probing = (struct probing){.peer_alive = c->probing.peer_alive};
+	c->arbiter.quorate_since = HA_TIME_ZERO;
+	c->arbiter.probing = (struct probing){.peer_alive = c->arbiter.probing.peer_alive};
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		c->groups[g].ask = (struct question){.holder = c->groups[g].ask.holder};
+		c->groups.entries[g].ask =
+			(struct question){.holder = c->groups.entries[g].ask.holder};
 }
 
 /* What was being started or stopped may be half running: it is stopped first, if it is wanted. */
 static void drop_operations(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
-		struct resource *r = &c->resources[i];
+		struct resource *r = &c->groups.resources[i];
 
 		if (r->found == FOUND_LOOKING) /* who looked has gone */
 			r->found = FOUND_NOTHING;
@@ -70,7 +73,7 @@ static void drop_operations(struct core *c)
 		r->deadline = HA_TIME_NEVER;
 	}
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) { /* these count as not answered */
-		struct fence_job *job = &c->fence_jobs[n];
+		struct fence_job *job = &c->fencing.jobs[n];
 
 		if (job->state == FENCE_RUNNING)
 			job->deadline = c->now;
@@ -83,29 +86,29 @@ static void drop_operations(struct core *c)
 static void drop_monitors(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
-		struct monitor *m = &c->monitors[i];
+		struct monitor *m = &c->monitors.entries[i];
 
 		m->run = m->failing = m->said = m->due = false;
 		if (m->script)
 			m->script_deadline = c->now;
 	}
-	c->monitors_deadline = c->now;
-	c->ratio_told = 0;
+	c->monitors.deadline = c->now;
+	c->ratio.reported = 0;
 }
 
 /* What follows DRBD begins anew, and reports all of it. */
 static void drop_reports(struct core *c)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
-		c->copies[v].reported = c->copies[v].told = false;
+		c->replicas.entries[v].reported = c->replicas.entries[v].told = false;
 }
 
 /* A write whose end is not known is one that failed: the disk has either state (rule P2). */
 static void drop_write(struct core *c)
 {
-	c->persist_busy = false;
+	c->persist.busy = false;
 	todo(c, TODO_PERSIST);
-	c->reserve_in_flight = 0;
+	c->persist.reserve_in_flight = 0;
 }
 
 int core_resume(struct core *c, const struct core_config *config,
@@ -119,7 +122,7 @@ int core_resume(struct core *c, const struct core_config *config,
 		return -ESHUTDOWN;
 	c->cfg = *config; /* the same, but for what another build did not know */
 	c->actions = NULL;
-	memset(&c->out, 0, sizeof c->out);
+	memset(&c->heartbeat.out, 0, sizeof c->heartbeat.out);
 	drop_operations(c);
 	fence_reset_verification(c);
 	drop_monitors(c);
@@ -128,13 +131,13 @@ int core_resume(struct core *c, const struct core_config *config,
 	drop_write(c);
 	disk_resume(c);
 	site_resume(c);
-	if (c->lull.pacers) /* the alarm was that of the former agent */
+	if (c->offload.pacers) /* the alarm was that of the former agent */
 		lull_end(c);
-	c->n_queue = 0; /* who asked has gone */
+	c->requests.n_queued = 0; /* who asked has gone */
 	operate_config_ready(c, &(struct core_event){0});
 	/* lease and delegation are told again, before anything is sent (rule K9) */
-	memset(&c->lease_said, 0, sizeof c->lease_said);
-	c->delegate_again = c->resumed = true;
+	memset(&c->lease.reported, 0, sizeof c->lease.reported);
+	c->bpf.must_resend = c->node.input_missed = true;
 	todo(c, TODO_PLACE | TODO_GROUPS | TODO_MONITORS);
 	todo(c, TODO_SEND);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)

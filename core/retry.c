@@ -18,7 +18,7 @@ static uint64_t wait_us(unsigned int retries)
 /* The group has been online where it belongs, and only there, for `limit_us` (0: never is). */
 static bool online_for(struct core *c, uint16_t group, node_mask active, uint64_t limit_us)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	const struct group_actual *a;
 	ha_time since, at;
 
@@ -34,7 +34,7 @@ static bool online_for(struct core *c, uint16_t group, node_mask active, uint64_
 	at.us -= ha_time_since(since, a->since) < at.us ? ha_time_since(since, a->since) : at.us;
 	if (ha_time_reached(at, c->now))
 		return true;
-	c->place_deadline = ha_time_min(c->place_deadline, at);
+	c->placement.deadline = ha_time_min(c->placement.deadline, at);
 	return false;
 }
 
@@ -44,7 +44,7 @@ static bool online_for(struct core *c, uint16_t group, node_mask active, uint64_
  */
 static bool expire_failures(struct core *c, uint16_t group, node_mask active)
 {
-	struct group_intent *row = &c->intents[group];
+	struct group_intent *row = &c->desired.groups[group];
 	bool marks =
 		place_failed_on(c, group) && online_for(c, group, active, c->cfg.failure_expiry_us);
 	bool count = row->failovers && row->failovers != FAILOVERS_HALTED &&
@@ -61,7 +61,7 @@ static bool expire_failures(struct core *c, uint16_t group, node_mask active)
 /* A final action that ends its node would be taken at every round. */
 static bool ends_nodes(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
 		if (c->cfg.resources[i].start_final > FINAL_STOP_GROUP)
@@ -72,7 +72,7 @@ static bool ends_nodes(const struct core *c, uint16_t group)
 /* Nothing but time or a command can help. */
 static bool has_failed(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 	enum group_block block;
 	uint16_t other;
 
@@ -92,8 +92,8 @@ static bool has_failed(const struct core *c, uint16_t group)
 
 static bool try_again(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
-	struct group_intent *row = &c->intents[group];
+	struct group *g = &c->groups.entries[group];
+	struct group_intent *row = &c->desired.groups[group];
 
 	if (!has_failed(c, group)) {
 		g->retry_at = HA_TIME_ZERO;
@@ -105,7 +105,7 @@ static bool try_again(struct core *c, uint16_t group)
 			  g->retries);
 	}
 	if (!ha_time_reached(g->retry_at, c->now)) {
-		c->place_deadline = ha_time_min(c->place_deadline, g->retry_at);
+		c->placement.deadline = ha_time_min(c->placement.deadline, g->retry_at);
 		return false;
 	}
 	g->retry_at = HA_TIME_ZERO;
@@ -120,7 +120,7 @@ static bool try_again(struct core *c, uint16_t group)
 
 bool retry_step(struct core *c, uint16_t group, node_mask active)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 
 	if (g->retries && online_for(c, group, active, wait_us(g->retries - 1U)))
 		g->retries = 0;

@@ -14,11 +14,11 @@ ha_time site_until(const struct core *c)
 {
 	const struct site_right *right = &c->site.right;
 
-	if (!site_is_active(c->cluster.site))
+	if (!site_is_active(c->desired.cluster.site))
 		return HA_TIME_ZERO;
 	if (!c->cfg.site_lease_us)
 		return HA_TIME_NEVER;
-	return right->term == c->cluster.site_term ? right->until : HA_TIME_ZERO;
+	return right->term == c->desired.cluster.site_term ? right->until : HA_TIME_ZERO;
 }
 
 bool site_holds(const struct core *c)
@@ -29,18 +29,19 @@ bool site_holds(const struct core *c)
 bool site_may_run(const struct core *c, uint16_t group)
 {
 	return !c->cfg.groups[group].site || site_holds(c) ||
-	       (!site_is_active(c->cluster.site) && copies_paired(c, group));
+	       (!site_is_active(c->desired.cluster.site) && copies_paired(c, group));
 }
 
 bool site_lets_serve(const struct core *c, uint16_t group)
 {
-	return !c->cfg.groups[group].site || (c->cluster.site == SITE_ACTIVE && site_holds(c));
+	return !c->cfg.groups[group].site ||
+	       (c->desired.cluster.site == SITE_ACTIVE && site_holds(c));
 }
 
 bool site_may_start(const struct core *c, uint16_t group)
 {
 	return site_lets_serve(c, group) ||
-	       (c->cluster.site != SITE_ACTIVE && copies_paired(c, group));
+	       (c->desired.cluster.site != SITE_ACTIVE && copies_paired(c, group));
 }
 
 bool site_lets_place(const struct core *c, uint16_t group)
@@ -51,11 +52,11 @@ bool site_lets_place(const struct core *c, uint16_t group)
 /* Nothing of the group runs on any member, nor can start; volumes copied between sites may. */
 static bool is_clear(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 	bool paired = copies_paired(c, group), clear = g->may_run_on == NODE_NONE;
 	unsigned int n;
 
-	clear &= paired || c->intents[group].owner == NODE_NONE;
+	clear &= paired || c->desired.groups[group].owner == NODE_NONE;
 	node_mask_for_each (n, own(c)->installed.members) {
 		clear &= paired || c->peers[n].groups[group].state == GROUP_OFFLINE;
 		for (uint16_t i = g->first; paired && i < g->first + g->n; i++)
@@ -75,7 +76,7 @@ void site_look(struct core *c, bool proven)
 	if (clear == (s->clear.us != 0))
 		return;
 	s->clear = clear ? c->now : HA_TIME_ZERO;
-	if (c->cluster.site == SITE_LEAVES)
+	if (c->desired.cluster.site == SITE_LEAVES)
 		s->next = c->now;
 	todo(c, TODO_AGAIN);
 }
@@ -110,9 +111,9 @@ uint16_t site_told(const struct core *c, ha_time now)
 	const struct site_right *got = &c->site.got;
 	uint64_t left = ha_time_since(got->until, now) / SITE_LEFT_US;
 
-	if (!site_is_active(c->cluster.site))
+	if (!site_is_active(c->desired.cluster.site))
 		return pledge_told(c, now);
-	if (got->term != c->cluster.site_term)
+	if (got->term != c->desired.cluster.site_term)
 		return 0;
 	return left < UINT16_MAX ? (uint16_t)left : UINT16_MAX;
 }
@@ -123,7 +124,7 @@ uint64_t site_wait_us(const struct core *c)
 	uint64_t lease = c->cfg.site_lease_us;
 
 	return lease + lease / 1000000 * c->cfg.drift_ppm + c->cfg.site_margin_us +
-	       c->cfg.stall_timeout_us * c->ratio + lease_clear_us(c, c->lease_max_us);
+	       c->cfg.stall_timeout_us * c->ratio.applied + lease_clear_us(c, c->lease.longest_us);
 }
 
 bool site_reads(const struct core *c, ha_time now)

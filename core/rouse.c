@@ -14,7 +14,7 @@ static bool may_have_data(const struct core *c, uint16_t group, unsigned int nod
 		if (cfg->resource == UINT16_MAX || c->cfg.resources[cfg->resource].group != group)
 			continue;
 		if (!node_mask_has(cfg->copies, node) ||
-		    (!copies_in_doubt(c, v) && !node_mask_has(c->volume_intents[v].current, node)))
+		    (!copies_in_doubt(c, v) && !node_mask_has(c->desired.volumes[v].current, node)))
 			return false;
 	}
 	return true;
@@ -35,7 +35,7 @@ static bool can_serve(const struct core *c, uint16_t group, node_mask nodes)
 static uint16_t needed_for(const struct core *c, unsigned int node, node_mask here)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		if (c->intents[g].wanted == WANTED_ONLINE && place_listed(c, g, node) &&
+		if (c->desired.groups[g].wanted == WANTED_ONLINE && place_listed(c, g, node) &&
 		    site_may_start(c, g) && may_have_data(c, g, node) && !can_serve(c, g, here))
 			return g;
 	}
@@ -53,7 +53,7 @@ static bool by_person(const struct core *c, unsigned int node, node_mask here)
 		if (row->state == FENCE_CONFIRMED && row->by == NODE_NONE)
 			return true;
 	}
-	return node_mask_has(c->by_person, node);
+	return node_mask_has(c->quorum.admin_confirmed, node);
 }
 
 static bool may_be_switched_on(const struct core *c, unsigned int node, node_mask here)
@@ -72,7 +72,7 @@ static bool is_busy(const struct fence_job *job)
 
 static void look(struct core *c, uint8_t node, uint16_t group)
 {
-	struct fence_job *job = &c->fence_jobs[node];
+	struct fence_job *job = &c->fencing.jobs[node];
 	uint64_t first_us = c->cfg.fence_retry_wait_us;
 	struct core_action *a;
 
@@ -105,7 +105,7 @@ void rouse_step(struct core *c, node_mask nodes)
 					 : UINT16_MAX;
 
 		if (group == UINT16_MAX)
-			c->fence_jobs[n].look_at = HA_TIME_ZERO;
+			c->fencing.jobs[n].look_at = HA_TIME_ZERO;
 		else
 			look(c, n, group);
 	}

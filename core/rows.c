@@ -32,8 +32,8 @@ static uint64_t hash_cluster(uint64_t h, const struct cluster_intent *row)
 
 void epoch_heard(struct core *c, uint64_t epoch)
 {
-	if (epoch > c->epoch_seen)
-		c->epoch_seen = epoch;
+	if (epoch > c->membership.highest_epoch)
+		c->membership.highest_epoch = epoch;
 }
 
 /* Rows that nobody has written yet come from the configuration and do not count. */
@@ -42,7 +42,7 @@ uint64_t intent_digest(const struct core *c)
 	uint64_t h = HASH64_INIT;
 
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
-		const struct group_intent *g = &c->intents[i];
+		const struct group_intent *g = &c->desired.groups[i];
 
 		if (!g->version.epoch)
 			continue;
@@ -51,10 +51,10 @@ uint64_t intent_digest(const struct core *c)
 					  (uint64_t)g->target << 16 | (uint64_t)g->cause << 8 |
 					  g->attempt);
 		h = hash64_u64(h, (uint64_t)g->paused << 8 | g->failovers);
-		h = hash64(h, g->stopped, (c->groups[i].n + 7U) / 8);
+		h = hash64(h, g->stopped, (c->groups.entries[i].n + 7U) / 8);
 	}
 	for (uint8_t i = 0; i < c->cfg.n_nodes; i++) {
-		const struct node_intent *n = &c->node_intents[i];
+		const struct node_intent *n = &c->desired.nodes[i];
 
 		if (!n->version.epoch)
 			continue;
@@ -62,7 +62,7 @@ uint64_t intent_digest(const struct core *c)
 		h = hash64_u64(hash64_u64(h, n->incarnation), (uint64_t)n->power << 8 | n->wanted);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_monitors; i++) {
-		const struct monitor_intent *m = &c->monitor_intents[i];
+		const struct monitor_intent *m = &c->desired.monitors[i];
 
 		if (!m->version.epoch)
 			continue;
@@ -70,7 +70,7 @@ uint64_t intent_digest(const struct core *c)
 		h = hash64_u64(h, (uint64_t)m->suspended << 32 | m->failing);
 	}
 	for (uint16_t i = 0; i < c->cfg.n_volumes; i++) {
-		const struct volume_intent *v = &c->volume_intents[i];
+		const struct volume_intent *v = &c->desired.volumes[i];
 
 		if (!v->version.epoch)
 			continue;
@@ -78,7 +78,7 @@ uint64_t intent_digest(const struct core *c)
 		h = hash64_u64(hash64_u64(h, v->word), v->lost_s);
 		h = hash64_u64(h, (uint64_t)v->current << 16 | (uint64_t)v->by << 8 | v->force);
 	}
-	return hash_cluster(h, &c->cluster);
+	return hash_cluster(h, &c->desired.cluster);
 }
 
 uint64_t actual_digest(const struct core *c, const struct peer *p)
@@ -124,11 +124,11 @@ bool peer_actual_complete(struct core *c, unsigned int node)
 
 uint64_t rows_newest(const struct core *c)
 {
-	uint64_t epoch = c->cluster.version.epoch;
+	uint64_t epoch = c->desired.cluster.version.epoch;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->intents[g].version.epoch > epoch)
-			epoch = c->intents[g].version.epoch;
+		if (c->desired.groups[g].version.epoch > epoch)
+			epoch = c->desired.groups[g].version.epoch;
 	return epoch;
 }
 
@@ -141,7 +141,8 @@ void intent_changed(struct core *c)
 
 struct version intent_next_version(struct core *c)
 {
-	return (struct version){.epoch = own(c)->installed.epoch, .counter = ++c->counter};
+	return (struct version){.epoch = own(c)->installed.epoch,
+				.counter = ++c->desired.version_counter};
 }
 
 bool rows_are_kept(const struct core *c)

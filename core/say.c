@@ -67,7 +67,7 @@ struct event *group_say_with(struct core *c, enum event_id id, uint16_t group, u
 
 struct event *resource_say(struct core *c, enum event_id id, uint16_t index)
 {
-	const struct resource *r = &c->resources[index];
+	const struct resource *r = &c->groups.resources[index];
 	struct event *e = group_say(c, id, c->cfg.resources[index].group, c->self);
 
 	e->resource = index;

@@ -61,7 +61,7 @@ static uint64_t state_hash(const struct core *c)
 		       (uint64_t)own(c)->forgetful << 1 | own(c)->store_failed);
 	h = hash64_mix(hash64_mix(h, own(c)->lease_epoch),
 		       (uint64_t)own(c)->released << 1 | mode_is_empty(c));
-	h = hash64_mix(h, c->n_queue ? c->queue[0].request.id.number : 0);
+	h = hash64_mix(h, c->requests.n_queued ? c->requests.queue[0].request.id.number : 0);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct fence_row *f = &c->peers[c->self].fences[n];
 
@@ -102,7 +102,7 @@ static bool is_behind(struct core *c, unsigned int n, bool beat)
 		p->rows_apart = 0;
 		return false;
 	}
-	if (c->view_told != own(c)->accepted.epoch)
+	if (c->heartbeat.sent_epoch != own(c)->accepted.epoch)
 		return true;
 	if (beat && p->rows_apart < 1U << 7)
 		p->rows_apart++;
@@ -130,7 +130,7 @@ static node_mask who_lacks_rows(struct core *c, bool beat)
 		if (p->heard && is_behind(c, n, beat))
 			lack |= node_bit(n);
 	}
-	c->view_told = own(c)->accepted.epoch;
+	c->heartbeat.sent_epoch = own(c)->accepted.epoch;
 	return lack;
 }
 
@@ -171,7 +171,8 @@ static ha_time again_at(const struct core *c, bool *ret_stalled)
 	if (left == UINT64_MAX || !has_many_beats(c))
 		return HA_TIME_NEVER;
 	gap = gap > ASK_GAP_MIN ? gap : ASK_GAP_MIN;
-	return ha_time_max(ha_time_add(c->now, left), ha_time_add(c->last_asked, gap));
+	return ha_time_max(ha_time_add(c->now, left),
+			   ha_time_add(c->heartbeat.last_attempt_at, gap));
 }
 
 /*
@@ -182,15 +183,15 @@ static bool follows(const struct core *c)
 {
 	uint8_t first = own(c)->installed.coordinator;
 
-	return has_many_beats(c) && own(c)->installed.epoch && !is_self(c, first) && !c->lull.on &&
-	       c->peers[first].heard && !c->peers[first].stalled;
+	return has_many_beats(c) && own(c)->installed.epoch && !is_self(c, first) &&
+	       !c->offload.on && c->peers[first].heard && !c->peers[first].stalled;
 }
 
 static bool is_called(const struct core *c)
 {
 	return follows(c) &&
 	       c->peers[own(c)->installed.coordinator].head_received.us == c->now.us &&
-	       ha_time_since(c->next_beat, c->now) < c->cfg.interval_us / 2;
+	       ha_time_since(c->heartbeat.next_at, c->now) < c->cfg.interval_us / 2;
 }
 
 static void plan_beat(struct core *c, bool called)
@@ -198,11 +199,11 @@ static void plan_beat(struct core *c, bool called)
 	uint64_t interval = c->cfg.interval_us;
 
 	/* the phase is kept; beats that a stall swallowed are not made up for */
-	c->next_beat = ha_time_add(called ? c->now : c->next_beat, interval);
-	if (ha_time_reached(c->next_beat, c->now))
-		c->next_beat = ha_time_add(c->now, interval);
+	c->heartbeat.next_at = ha_time_add(called ? c->now : c->heartbeat.next_at, interval);
+	if (ha_time_reached(c->heartbeat.next_at, c->now))
+		c->heartbeat.next_at = ha_time_add(c->now, interval);
 	if (follows(c)) /* his next one comes first, if it comes */
-		c->next_beat = ha_time_add(c->next_beat, interval / 8);
+		c->heartbeat.next_at = ha_time_add(c->heartbeat.next_at, interval / 8);
 }
 
 static void send(struct core *c, bool beat, bool called)
@@ -211,22 +212,23 @@ static void send(struct core *c, bool beat, bool called)
 	action->send.whole = who_lacks_rows(c, beat);
 	action->send.beat = beat;
 	todo_done(c, TODO_SEND);
-	c->last_sent = c->now;
+	c->heartbeat.last_sent_at = c->now;
 	if (beat)
 		plan_beat(c, called);
 }
 
 static bool has_news(const struct core *c)
 {
-	return todo_is(c, TODO_SEND) && ha_time_since(c->now, c->last_sent) >= min_gap_us(c);
+	return todo_is(c, TODO_SEND) &&
+	       ha_time_since(c->now, c->heartbeat.last_sent_at) >= min_gap_us(c);
 }
 
 /* Rule K20: pacers beat by probes. Vectors are rare, and follow that of the first pacer. */
 static void send_in_lull(struct core *c)
 {
-	unsigned int first = node_mask_first(c->lull.pacers);
-	uint64_t silent_us = ha_time_since(c->now, c->last_sent);
-	bool beat = lull_paces(c) && ha_time_reached(c->next_beat, c->now);
+	unsigned int first = node_mask_first(c->offload.pacers);
+	uint64_t silent_us = ha_time_since(c->now, c->heartbeat.last_sent_at);
+	bool beat = lull_paces(c) && ha_time_reached(c->heartbeat.next_at, c->now);
 	bool called = !is_self(c, first) && c->peers[first].head_received.us == c->now.us &&
 		      silent_us >= c->cfg.lull_us / 2;
 
@@ -241,32 +243,32 @@ static void send_in_lull(struct core *c)
 static void send_awake(struct core *c)
 {
 	bool called = is_called(c), soon = has_news(c), stalled;
-	bool beat = called || ha_time_reached(c->next_beat, c->now);
+	bool beat = called || ha_time_reached(c->heartbeat.next_at, c->now);
 	bool again = ha_time_reached(again_at(c, &stalled), c->now);
 
 	if (beat || soon || again)
-		c->last_asked = c->now;
+		c->heartbeat.last_attempt_at = c->now;
 	if (beat || soon || (again && !stalled))
 		send(c, beat, called);
-	else if (again || c->lull.grants_due)
+	else if (again || c->offload.grants_due)
 		(void)core_act(c, CORE_ACTION_PROBE);
-	c->lull.grants_due = false;
+	c->offload.grants_due = false;
 }
 
 void send_step(struct core *c)
 {
 	uint64_t hash;
 
-	if (!c->ready)
+	if (!c->node.incarnation_stored)
 		return;
 	hash = state_hash(c);
-	if (hash != c->sent_hash) {
-		c->sent_hash = hash;
-		c->stirred = c->now;
+	if (hash != c->heartbeat.sent_hash) {
+		c->heartbeat.sent_hash = hash;
+		c->heartbeat.changed_at = c->now;
 		todo(c, TODO_SEND);
 	}
 	lull_step(c);
-	if (c->lull.on)
+	if (c->offload.on)
 		send_in_lull(c);
 	else
 		send_awake(c);
@@ -276,7 +278,7 @@ void send_step(struct core *c)
  * has anything to lose. */
 static bool is_nowhere(const struct core *c)
 {
-	return !own(c)->installed.epoch && !own(c)->accepted.members && !c->lease_valid;
+	return !own(c)->installed.epoch && !own(c)->accepted.members && !c->lease.valid;
 }
 
 /* Whoever is late is listened to: he is judged soon. */
@@ -289,9 +291,10 @@ bool core_is_calm(const struct core *c, ha_time now, ha_time *ret_look)
 	if (c->cfg.n_nodes > CROWD && is_nowhere(c))
 		return true;
 	/* a command may follow at once what others say of a configuration that is ready */
-	if (c->cfg.n_nodes <= CROWD || !c->lease_valid || c->n_queue || own(c)->pending_hash ||
-	    todo_is(c, TODO_SEND) || own(c)->wanted != own(c)->installed.members ||
-	    ha_time_since(now, c->stirred) < 2 * interval)
+	if (c->cfg.n_nodes <= CROWD || !c->lease.valid || c->requests.n_queued ||
+	    own(c)->pending_hash || todo_is(c, TODO_SEND) ||
+	    own(c)->wanted != own(c)->installed.members ||
+	    ha_time_since(now, c->heartbeat.changed_at) < 2 * interval)
 		return false;
 	node_mask_for_each (n, own(c)->installed.members & ~node_bit(c->self)) {
 		if (c->peers[n].silence_us > interval + interval / 2)
@@ -303,13 +306,13 @@ bool core_is_calm(const struct core *c, ha_time now, ha_time *ret_look)
 ha_time send_deadline(const struct core *c)
 {
 	bool stalled;
-	ha_time t = c->lull.on ? lull_deadline(c) : again_at(c, &stalled);
+	ha_time t = c->offload.on ? lull_deadline(c) : again_at(c, &stalled);
 
-	if (!c->ready)
+	if (!c->node.incarnation_stored)
 		return HA_TIME_NEVER;
 	if (!core_sleeps(c))
-		t = ha_time_min(t, c->next_beat);
+		t = ha_time_min(t, c->heartbeat.next_at);
 	if (todo_is(c, TODO_SEND))
-		t = ha_time_min(t, ha_time_add(c->last_sent, min_gap_us(c)));
+		t = ha_time_min(t, ha_time_add(c->heartbeat.last_sent_at, min_gap_us(c)));
 	return t;
 }

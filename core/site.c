@@ -32,23 +32,24 @@ static const enum event_id said[SITE_ROLE_COUNT_] = {
 
 void site_changed(struct core *c, const struct cluster_intent *former)
 {
-	if (c->cluster.site == former->site && c->cluster.site_term == former->site_term)
+	if (c->desired.cluster.site == former->site &&
+	    c->desired.cluster.site_term == former->site_term)
 		return;
 	c->site.since = c->site.next = c->now;
 	c->site.undo = SITE_UNDO_NOT;
 	c->site.kept = c->site.by_word = false;
-	if (!site_is_active(c->cluster.site))
+	if (!site_is_active(c->desired.cluster.site))
 		c->site.got = c->site.right = (struct site_right){HA_TIME_ZERO, 0};
 }
 
 static void write_role(struct core *c, enum site_role role, uint32_t term)
 {
-	const struct cluster_intent former = c->cluster;
+	const struct cluster_intent former = c->desired.cluster;
 	bool first = role == SITE_TAKES && is_heard(c); /* no site is active yet */
 
-	c->cluster.version = intent_next_version(c);
-	c->cluster.site = (uint8_t)role;
-	c->cluster.site_term = term;
+	c->desired.cluster.version = intent_next_version(c);
+	c->desired.cluster.site = (uint8_t)role;
+	c->desired.cluster.site_term = term;
 	core_say(c, said[role], NODE_NONE, term, first ? 2 : c->site.by_itself);
 	site_changed(c, &former);
 	intent_changed(c);
@@ -57,7 +58,7 @@ static void write_role(struct core *c, enum site_role role, uint32_t term)
 /* The numbers of two sites differ, so that no two switches have the same (Z1). */
 static uint32_t next_term(const struct core *c)
 {
-	uint32_t newest = c->cluster.site_term;
+	uint32_t newest = c->desired.cluster.site_term;
 
 	if (c->site.word.term > newest)
 		newest = c->site.word.term;
@@ -68,25 +69,27 @@ static uint32_t next_term(const struct core *c)
 
 static bool is_far(const struct core *c, uint32_t term)
 {
-	return term > c->cluster.site_term && term - c->cluster.site_term > SITE_TERMS_AHEAD;
+	return term > c->desired.cluster.site_term &&
+	       term - c->desired.cluster.site_term > SITE_TERMS_AHEAD;
 }
 
 /* Who is paired anew begins afresh (rule Z1). Not at once: members may still have the former
  * configuration, where the right to be active is one of that term. */
 static ha_time forget_at(const struct core *c)
 {
-	return !c->cfg.site && c->cluster.site_term > 1 ? ha_time_add(c->site.next, PATIENCE_US)
-							: HA_TIME_NEVER;
+	return !c->cfg.site && c->desired.cluster.site_term > 1
+		       ? ha_time_add(c->site.next, PATIENCE_US)
+		       : HA_TIME_NEVER;
 }
 
 static void forget(struct core *c)
 {
-	const struct cluster_intent former = c->cluster;
-	bool active = site_is_active(c->cluster.site);
+	const struct cluster_intent former = c->desired.cluster;
+	bool active = site_is_active(c->desired.cluster.site);
 
-	c->cluster.version = intent_next_version(c);
-	c->cluster.site = active ? SITE_ACTIVE : SITE_PASSIVE;
-	c->cluster.site_term = active;
+	c->desired.cluster.version = intent_next_version(c);
+	c->desired.cluster.site = active ? SITE_ACTIVE : SITE_PASSIVE;
+	c->desired.cluster.site_term = active;
 	site_changed(c, &former);
 	intent_changed(c);
 }
@@ -109,7 +112,7 @@ static bool is_free(const struct core *c)
 	if (!s->read.us)
 		return false;
 	if (!r->revision && is_heard(c) && s->word.role == SITE_PASSIVE &&
-	    s->word.term <= c->cluster.site_term)
+	    s->word.term <= c->desired.cluster.site_term)
 		return true; /* nobody has written one yet */
 	return (r->term && !r->held) ||
 	       ha_time_since(c->now, s->stands) > wait + wait / 1000000 * c->cfg.drift_ppm;
@@ -126,8 +129,8 @@ static bool can_give(const struct core *c)
 {
 	const struct site *s = &c->site;
 
-	return c->cluster.site == SITE_LEAVES && !s->undo && s->clear.us && s->word.complete &&
-	       core_decides(c) && is_answered(c);
+	return c->desired.cluster.site == SITE_LEAVES && !s->undo && s->clear.us &&
+	       s->word.complete && core_decides(c) && is_answered(c);
 }
 
 /* The coordinator renews the record; others only when half of the site's lease is gone. */
@@ -144,7 +147,7 @@ static bool goes_on(const struct core *c)
 {
 	const struct site_record *r = &c->site.record;
 
-	return site_holds(c) || (r->mine && r->ours && r->term == c->cluster.site_term);
+	return site_holds(c) || (r->mine && r->ours && r->term == c->desired.cluster.site_term);
 }
 
 /*
@@ -154,7 +157,7 @@ static bool goes_on(const struct core *c)
 static bool make_record(const struct core *c, struct site_record *ret)
 {
 	const struct site_record *r = &c->site.record;
-	uint32_t term = c->cluster.site_term;
+	uint32_t term = c->desired.cluster.site_term;
 
 	*ret = (struct site_record){.revision = r->revision,
 				    .term = term,
@@ -162,15 +165,15 @@ static bool make_record(const struct core *c, struct site_record *ret)
 				    .held = true,
 				    .wait_us = site_wait_us(c),
 				    .by_itself = r->by_itself};
-	if (!c->site.read.us || r->term > term || !c->lease_valid ||
+	if (!c->site.read.us || r->term > term || !c->lease.valid ||
 	    own(c)->installed.epoch != own(c)->promised)
 		return false;
-	if (c->cluster.site == SITE_TAKES) {
+	if (c->desired.cluster.site == SITE_TAKES) {
 		ret->term = next_term(c);
 		ret->by_itself = c->site.by_itself;
 		return core_decides(c) && is_free(c) && !pledge_binds(c);
 	}
-	if (!site_is_active(c->cluster.site))
+	if (!site_is_active(c->desired.cluster.site))
 		return false;
 	if (can_give(c)) {
 		ret->term = next_term(c);
@@ -191,7 +194,8 @@ static void ask(struct core *c)
 	struct site *s = &c->site;
 	struct core_action *a;
 
-	if (!c->cfg.site_lease_us || s->round || !c->ready || !ha_time_reached(s->next, c->now))
+	if (!c->cfg.site_lease_us || s->round || !c->node.incarnation_stored ||
+	    !ha_time_reached(s->next, c->now))
 		return;
 	s->writes = make_record(c, &s->wrote);
 	s->kept &= !s->writes || s->wrote.ours;
@@ -292,20 +296,21 @@ static void follow(struct core *c)
 	uint32_t term = record ? r->term : c->site.word.term;
 	bool ours = record ? r->ours : !site_is_active(c->site.word.role);
 	/* without etcd both may have been active before they were paired: then one of them stays */
-	bool same =
-		ours == site_is_active(c->cluster.site) || (!record && (ours || c->cfg.site_odd));
+	bool same = ours == site_is_active(c->desired.cluster.site) ||
+		    (!record && (ours || c->cfg.site_odd));
 
 	if (record && !reads && is_heard(c) && site_is_active(c->site.word.role) &&
-	    c->site.word.term > c->cluster.site_term) { /* following is safe: passive */
+	    c->site.word.term > c->desired.cluster.site_term) { /* following is safe: passive */
 		write_role(c, SITE_PASSIVE, c->site.word.term);
 		return;
 	}
-	if (!term || (term == c->cluster.site_term && same))
+	if (!term || (term == c->desired.cluster.site_term && same))
 		return;
 	/* what it was given it may take at once: the other one does not go on after that (Z6) */
-	if (ours && record && r->held && !site_is_active(c->cluster.site) && pledge_binds(c))
+	if (ours && record && r->held && !site_is_active(c->desired.cluster.site) &&
+	    pledge_binds(c))
 		return;
-	if (term < c->cluster.site_term && (!reads || !is_live(c) || site_holds(c)))
+	if (term < c->desired.cluster.site_term && (!reads || !is_live(c) || site_holds(c)))
 		return; /* etcd has lost what was written since, or the other site does not know */
 	write_role(c, ours ? SITE_ACTIVE : SITE_PASSIVE, term);
 	c->site.by_itself = false;
@@ -318,10 +323,10 @@ static void undo(struct core *c, enum site_undo why)
 	core_say(c, EVENT_SITE_UNDONE, NODE_NONE, why);
 	c->site.undo = why;
 	c->site.next = c->now;
-	if (c->cluster.site == SITE_TAKES)
-		write_role(c, SITE_PASSIVE, c->cluster.site_term);
+	if (c->desired.cluster.site == SITE_TAKES)
+		write_role(c, SITE_PASSIVE, c->desired.cluster.site_term);
 	else if (!c->cfg.site_lease_us || c->site.kept)
-		write_role(c, SITE_ACTIVE, c->cluster.site_term);
+		write_role(c, SITE_ACTIVE, c->desired.cluster.site_term);
 }
 
 static bool any_stuck(const struct core *c)
@@ -371,7 +376,8 @@ static bool serves_by_another(const struct core *c)
 {
 	const struct site_word *word = &c->site.word;
 
-	return word->serves && site_is_active(word->role) && word->term >= c->cluster.site_term &&
+	return word->serves && site_is_active(word->role) &&
+	       word->term >= c->desired.cluster.site_term &&
 	       ha_time_since(c->now, c->site.heard) < c->cfg.site_lease_us;
 }
 
@@ -388,23 +394,23 @@ static void watch(struct core *c)
 	    !(s->fails_over && stands_us >= c->cfg.site_failover_us))
 		return;
 	s->by_itself = true;
-	write_role(c, SITE_TAKES, c->cluster.site_term);
+	write_role(c, SITE_TAKES, c->desired.cluster.site_term);
 }
 
 static void decide(struct core *c)
 {
 	follow(c);
-	if (c->cluster.site == SITE_LEAVES)
+	if (c->desired.cluster.site == SITE_LEAVES)
 		leave(c);
-	else if (c->cluster.site == SITE_TAKES)
+	else if (c->desired.cluster.site == SITE_TAKES)
 		take(c);
-	else if (c->cluster.site == SITE_PASSIVE && c->cfg.site_lease_us)
+	else if (c->desired.cluster.site == SITE_PASSIVE && c->cfg.site_lease_us)
 		watch(c);
 }
 
 static ha_time cold_until(const struct core *c)
 {
-	return ha_time_add(c->started, c->cfg.site_wait_us);
+	return ha_time_add(c->node.started_at, c->cfg.site_wait_us);
 }
 
 void site_step(struct core *c)
@@ -414,7 +420,7 @@ void site_step(struct core *c)
 
 	if (serves != s->serves) {
 		s->serves = serves;
-		if (!serves && site_is_active(c->cluster.site))
+		if (!serves && site_is_active(c->desired.cluster.site))
 			core_say(c, EVENT_SITE_LEASE_LOST, c->self);
 		todo(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 	}
@@ -436,7 +442,7 @@ ha_time site_deadline(const struct core *c)
 	const struct site *s = &c->site;
 	ha_time t = s->cold ? cold_until(c) : HA_TIME_NEVER;
 
-	if (c->cfg.site_lease_us && !s->round && c->ready)
+	if (c->cfg.site_lease_us && !s->round && c->node.incarnation_stored)
 		t = ha_time_min(t, s->next);
 	if (core_decides(c))
 		t = ha_time_min(t, forget_at(c));
@@ -462,25 +468,27 @@ void site_reconfigured(struct core *c, const struct core_config *former)
 		s->far[0] = s->far[1] = false;
 	}
 	s->next = c->now;
-	if (former->site_lease_us || !c->cfg.site_lease_us || !site_is_active(c->cluster.site))
+	if (former->site_lease_us || !c->cfg.site_lease_us ||
+	    !site_is_active(c->desired.cluster.site))
 		return;
 	/* until now only a person could make the other one active: there is time to write it */
 	s->right = (struct site_right){ha_time_add(c->now, c->cfg.site_lease_us),
-				       c->cluster.site_term};
+				       c->desired.cluster.site_term};
 }
 
 /* ---- orders ---- */
 
 uint64_t site_order(const struct core *c)
 {
-	return 1 + (uint64_t)c->cluster.site_term * SITE_ROLE_COUNT_ + c->cluster.site;
+	return 1 + (uint64_t)c->desired.cluster.site_term * SITE_ROLE_COUNT_ +
+	       c->desired.cluster.site;
 }
 
 static uint8_t order_role(struct core *c, const struct request *r, enum site_role role)
 {
 	c->site.by_itself = false;
-	write_role(c, role, c->cluster.site_term);
-	c->cluster.request = r->id;
+	write_role(c, role, c->desired.cluster.site_term);
+	c->desired.cluster.request = r->id;
 	return ANSWER_NONE;
 }
 
@@ -489,7 +497,7 @@ bool site_may_decide(struct core *c)
 	struct site *s = &c->site;
 	uint64_t old_us = ha_time_since(c->now, s->read);
 
-	if (!c->cfg.site_lease_us || c->cluster.site == SITE_LEAVES || old_us < FRESH_US ||
+	if (!c->cfg.site_lease_us || c->desired.cluster.site == SITE_LEAVES || old_us < FRESH_US ||
 	    (!is_answered(c) && old_us > c->cfg.site_lease_us / 2)) /* etcd is away: refused */
 		return true;
 	if (is_answered(c))
@@ -513,7 +521,7 @@ static uint8_t go_on(struct core *c, const struct request *r)
 	if (!is_heard(c) || c->site.word.role != SITE_PASSIVE)
 		return ANSWER_NOT_READY;
 	(void)order_role(c, r, SITE_ACTIVE);
-	site_take_right(c, c->now, c->cluster.site_term);
+	site_take_right(c, c->now, c->desired.cluster.site_term);
 	return ANSWER_NONE;
 }
 
@@ -521,14 +529,14 @@ uint8_t site_promote(struct core *c, const struct request *r)
 {
 	/* no site is active, as far as both know */
 	bool first = is_heard(c) && c->site.word.role == SITE_PASSIVE &&
-		     c->site.word.term == c->cluster.site_term &&
+		     c->site.word.term == c->desired.cluster.site_term &&
 		     (c->site.record.ours || !c->site.record.held);
 
-	if (c->cluster.site == SITE_ACTIVE)
+	if (c->desired.cluster.site == SITE_ACTIVE)
 		return go_on(c, r);
-	if (c->cluster.site == SITE_TAKES)
+	if (c->desired.cluster.site == SITE_TAKES)
 		return ANSWER_BUSY;
-	if (c->cluster.site == SITE_LEAVES) {
+	if (c->desired.cluster.site == SITE_LEAVES) {
 		undo(c, SITE_UNDO_ORDER);
 		return ANSWER_NONE;
 	}
@@ -543,11 +551,11 @@ uint8_t site_promote(struct core *c, const struct request *r)
 
 uint8_t site_demote(struct core *c, const struct request *r)
 {
-	if (c->cluster.site == SITE_PASSIVE)
+	if (c->desired.cluster.site == SITE_PASSIVE)
 		return ANSWER_NOTHING_TO_DO;
-	if (c->cluster.site == SITE_LEAVES)
+	if (c->desired.cluster.site == SITE_LEAVES)
 		return ANSWER_BUSY;
-	if (c->cluster.site == SITE_TAKES)
+	if (c->desired.cluster.site == SITE_TAKES)
 		return order_role(c, r, SITE_PASSIVE);
 	if (!is_heard(c))
 		return ANSWER_TARGET_DOWN;
@@ -566,8 +574,8 @@ void core_site_info(const struct core *c, ha_time now, struct core_site_info *re
 {
 	const struct site *s = &c->site;
 	ha_time until = site_until(c);
-	bool serves = c->cluster.site == SITE_ACTIVE && own(c)->installed.epoch && c->lease_valid &&
-		      ha_time_before(now, until);
+	bool serves = c->desired.cluster.site == SITE_ACTIVE && own(c)->installed.epoch &&
+		      c->lease.valid && ha_time_before(now, until);
 	bool known = own(c)->installed.epoch, reads = site_knows(c, now);
 	unsigned int n;
 
@@ -576,11 +584,12 @@ void core_site_info(const struct core *c, ha_time now, struct core_site_info *re
 	if (known && c->cfg.site_lease_us && !serves) {
 		known = reads;
 		known |= pledge_left_us(c, now) > 0;
-		known &= !site_is_active(c->cluster.site) || c->cluster.site == SITE_LEAVES;
+		known &= !site_is_active(c->desired.cluster.site) ||
+			 c->desired.cluster.site == SITE_LEAVES;
 	}
 	*ret = (struct core_site_info){
-		.role = c->cluster.site,
-		.term = c->cluster.site_term,
+		.role = c->desired.cluster.site,
+		.term = c->desired.cluster.site_term,
 		.settled = own(c)->installed.epoch && rows_durability(c) == DURABLE_EVERYWHERE,
 		.known = known,
 		.serves = serves,

@@ -26,7 +26,7 @@ void storage_report(struct core *c, const struct core_event *event)
 	if (event->storage.group >= c->cfg.n_groups ||
 	    event->storage.access >= STORAGE_ACCESS_COUNT_)
 		return;
-	loss = &c->groups[event->storage.group].storage;
+	loss = &c->groups.entries[event->storage.group].storage;
 	todo(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 	if (event->storage.access == STORAGE_AVAILABLE) {
 		*loss = (struct storage_loss){.gave_up = loss->gave_up};
@@ -66,7 +66,7 @@ static uint8_t find_successor(struct core *c, uint16_t group)
 	if (core_suspended(c) || c->cfg.groups[group].failover_manual)
 		return NODE_NONE;
 	node_mask_for_each (n, own(c)->installed.members & ~node_bit(c->self)) {
-		if (has_path(c, &c->groups[group].storage, n))
+		if (has_path(c, &c->groups.entries[group].storage, n))
 			nodes |= node_bit(n);
 	}
 	return place_other(c, group, nodes);
@@ -74,7 +74,7 @@ static uint8_t find_successor(struct core *c, uint16_t group)
 
 static void hand_over(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 	uint64_t lost_us = ha_time_since(c->now, g->storage.since);
 	uint8_t successor = find_successor(c, group);
 
@@ -93,10 +93,10 @@ static void hand_over(struct core *c, uint16_t group)
  * it has a path. Until then its obstacle keeps the group away. */
 static void clear_failure(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 
 	if (g->state != GROUP_OFFLINE || g->obstacle == OBSTACLE_MISSING || g->storage.access ||
-	    c->intents[group].owner == c->self)
+	    c->desired.groups[group].owner == c->self)
 		return;
 	g->storage.gave_up = false;
 	g->failed_attempt = 0;
@@ -107,7 +107,7 @@ static void clear_failure(struct core *c, uint16_t group)
 void storage_step(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
-		struct group *g = &c->groups[i];
+		struct group *g = &c->groups.entries[i];
 
 		if (g->run)
 			g->storage.gave_up = false;

@@ -20,12 +20,12 @@ void team_find(struct core *c)
 	bool changed = true;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		c->groups[g].team = g;
+		c->groups.entries[g].team = g;
 	while (changed) {
 		changed = false;
 		for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 			for (uint16_t o = 0; o < c->cfg.n_groups; o++) {
-				struct group *a = &c->groups[g], *b = &c->groups[o];
+				struct group *a = &c->groups.entries[g], *b = &c->groups.entries[o];
 
 				if (a->team == b->team || !follows(c, g, o))
 					continue;
@@ -37,7 +37,7 @@ void team_find(struct core *c)
 
 bool team_has(const struct core *c, uint16_t group, uint16_t other)
 {
-	return c->groups[other].team == c->groups[group].team;
+	return c->groups.entries[other].team == c->groups.entries[group].team;
 }
 
 bool team_is_sent(const struct group_intent *row)
@@ -48,11 +48,11 @@ bool team_is_sent(const struct group_intent *row)
 /* Nothing of its own takes it away from its node. */
 static bool is_settled(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	return row->owner != NODE_NONE && !row_stops_group(row) && !team_is_sent(row) &&
 	       !place_leaves(c, row->owner) && !place_failed(c, group, row->owner) &&
-	       !node_mask_has(c->groups[group].shut, row->owner);
+	       !node_mask_has(c->groups.entries[group].shut, row->owner);
 }
 
 bool team_stays(const struct core *c, uint16_t group)
@@ -65,7 +65,8 @@ bool team_stays(const struct core *c, uint16_t group)
 		uint16_t at = next[--n];
 		const struct core_group_config *cfg = &c->cfg.groups[at];
 
-		if (!is_settled(c, at) || c->intents[at].owner != c->intents[group].owner)
+		if (!is_settled(c, at) ||
+		    c->desired.groups[at].owner != c->desired.groups[group].owner)
 			return false;
 		/* one that can do without the others stays without them */
 		if (!cfg->start_same_node || cfg->start_wait_continue)
@@ -83,7 +84,7 @@ bool team_stays(const struct core *c, uint16_t group)
 
 uint16_t team_stops_first(const struct core *c, uint16_t group)
 {
-	uint8_t owner = c->intents[group].owner;
+	uint8_t owner = c->desired.groups[group].owner;
 
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (follows(c, g, group) && !team_stays(c, g) &&
@@ -100,7 +101,7 @@ static bool is_lost(uint8_t cause)
 /* The group is to run, and needs no command for that: the others are to be where it can be. */
 static bool counts(const struct core *c, uint16_t group)
 {
-	const struct group_intent *row = &c->intents[group];
+	const struct group_intent *row = &c->desired.groups[group];
 
 	if (row->wanted != WANTED_ONLINE || row->owner != NODE_NONE)
 		return row->wanted == WANTED_ONLINE;
@@ -115,7 +116,7 @@ bool team_fits(const struct core *c, uint16_t group, unsigned int node)
 			continue;
 		/* one that runs would be in the way there, too */
 		if (!place_possible(c, g, node_bit(node)) ||
-		    (c->intents[g].owner != NODE_NONE && exclude_parts(c, group, g)))
+		    (c->desired.groups[g].owner != NODE_NONE && exclude_parts(c, group, g)))
 			return false;
 	}
 	return true;
@@ -125,7 +126,7 @@ bool team_is_elsewhere(const struct core *c, uint16_t group, unsigned int node)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (g != group && team_has(c, group, g) && is_settled(c, g) &&
-		    c->intents[g].owner != node)
+		    c->desired.groups[g].owner != node)
 			return true;
 	return false;
 }

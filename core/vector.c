@@ -40,7 +40,7 @@ static struct peer_entry make_entry(struct core *c, uint8_t n, ha_time now)
 		return (struct peer_entry){.incarnation = own(c)->incarnation,
 					   .stamp = now,
 					   .age_us = connectivity_pack(c->connectivity.own),
-					   .paths = (uint8_t)c->lull.pacers};
+					   .paths = (uint8_t)c->offload.pacers};
 	if (!p->echo_incarnation) { /* by our disk only (rule P6) */
 		e.incarnation = p->blank ? 0 : p->known;
 		e.stamp = p->known_stamp;
@@ -55,9 +55,10 @@ static struct peer_entry make_entry(struct core *c, uint8_t n, ha_time now)
 			ha_time_add(p->echo_received, lease_clear_us(c, own(c)->lease_us)));
 	}
 	e.clear_us = saturate(ha_time_since(p->granted_clear, now));
-	if (node_mask_has(c->delegated, n)) { /* rule K9: our kernel may be granting right now */
+	if (node_mask_has(c->bpf.delegated,
+			  n)) { /* rule K9: our kernel may be granting right now */
 		e.clear_us = UINT32_MAX;
-		c->told_delegated |= c->delegation.incarnation[n] ? 0 : node_bit(n);
+		c->bpf.sent_while_revoking |= c->bpf.delegation.incarnation[n] ? 0 : node_bit(n);
 	}
 	return e;
 }
@@ -71,40 +72,40 @@ static void fill_rows(struct core *c, struct vector *v)
 	v->n_monitors = c->cfg.n_monitors;
 	v->n_nodes = v->n_fences = c->cfg.n_nodes;
 	v->n_volumes = c->cfg.n_volumes;
-	v->group_intents = c->intents;
-	v->node_intents = c->node_intents;
-	v->monitor_intents = c->monitor_intents;
+	v->group_intents = c->desired.groups;
+	v->node_intents = c->desired.nodes;
+	v->monitor_intents = c->desired.monitors;
 	v->group_actuals = told->groups;
 	v->resource_actuals = told->resources;
 	v->monitor_actuals = told->monitors;
 	v->fences = told->fences;
-	v->volume_intents = c->volume_intents;
+	v->volume_intents = c->desired.volumes;
 	v->volume_actuals = told->volumes;
 }
 
 const struct vector *core_vector(struct core *c, ha_time now)
 {
-	struct vector_head *h = &c->out.head;
+	struct vector_head *h = &c->heartbeat.out.head;
 
 	now = ha_time_max(now, c->now);
 	*h = *own(c);
-	h->sequence = ++c->sequence;
+	h->sequence = ++c->heartbeat.sequence;
 	h->stamp = now;
 	if (h->mode == NODE_MODE_STOPPED && !alone_may_announce_stop(c))
 		h->mode = NODE_MODE_STOPPING; /* rule A12 */
 	forget_sends(c, now);
-	h->cluster = c->cluster;
+	h->cluster = c->desired.cluster;
 	h->ratio_left_us = ratio_left_us(c, now);
 	h->site_left = site_told(c, now);
 	h->on_record = site_knows(c, now);
 	h->quarantined = detect_quarantined_here(c);
-	h->left_out = epochs_since(c->left_out, h->accepted.epoch);
+	h->left_out = epochs_since(c->membership.left_out_epoch, h->accepted.epoch);
 	h->empty = mode_is_empty(c);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		h->peer[n] = make_entry(c, n, now);
 	request_tell(c, h);
-	fill_rows(c, &c->out);
-	return &c->out;
+	fill_rows(c, &c->heartbeat.out);
+	return &c->heartbeat.out;
 }
 
 /* ---- a peer's head ---- */
@@ -126,8 +127,8 @@ static void take_echo(struct core *c, uint8_t node, const struct vector_head *h)
 	p->echo_stamp = h->stamp;
 	p->echo_received = c->now;
 	/* Rule A13: the peer runs. Otherwise its next silence would count as confirmed too. */
-	if (c->cfg.arbiter && node_mask_has(c->by_person, node)) {
-		c->by_person &= ~node_bit(node);
+	if (c->cfg.arbiter && node_mask_has(c->quorum.admin_confirmed, node)) {
+		c->quorum.admin_confirmed &= ~node_bit(node);
 		p->fenced_incarnation = 0;
 		p->fenced_at = HA_TIME_ZERO;
 		todo(c, TODO_PLACE);
@@ -159,7 +160,7 @@ static void new_incarnation(struct core *c, uint8_t node, uint64_t incarnation)
 	p->left_incarnation = 0;
 	p->fenced_incarnation = 0;
 	p->fenced_at = HA_TIME_ZERO;
-	c->by_person &= ~node_bit(node);
+	c->quorum.admin_confirmed &= ~node_bit(node);
 	p->lease_until = HA_TIME_ZERO;
 }
 
@@ -227,7 +228,7 @@ static void take_from_others(struct core *c, uint8_t node, const struct vector_h
 		lease_grant_heard(c, node, h);
 	if (!regroup_has_newer(c, h))
 		return;
-	(void)lease_row_is_newer(c, node, &h->cluster.version, &c->cluster.version);
+	(void)lease_row_is_newer(c, node, &h->cluster.version, &c->desired.cluster.version);
 	lease_refusal_heard(c, node, h);
 }
 
@@ -241,7 +242,7 @@ static void take_head(struct core *c, uint8_t node, const struct vector_head *h)
 	take_hashes(c, node, h);
 	take_mode(c, node, h);
 	if (!p->verified || head_matters(h, &p->head) || end_is_told(h, &p->head)) {
-		c->stirred = c->now;
+		c->heartbeat.changed_at = c->now;
 		todo(c, TODO_PLACE);
 	}
 	p->head = *h;
@@ -267,9 +268,9 @@ static void take_head(struct core *c, uint8_t node, const struct vector_head *h)
 
 static void node_row_changed(struct core *c, uint8_t node, const struct node_intent *row)
 {
-	bool new_command = !request_is(&c->node_intents[node].request, &row->request);
+	bool new_command = !request_is(&c->desired.nodes[node].request, &row->request);
 
-	c->node_intents[node] = *row;
+	c->desired.nodes[node] = *row;
 	if (new_command && row->wanted == WANTED_ONLINE)
 		detect_release(c, node);
 }
@@ -283,10 +284,10 @@ static void take_intents(struct core *c, const struct vector *v)
 		const struct group_intent *row = &v->group_intents[i];
 		unsigned int g = v->first_group + i;
 
-		if (g >= c->cfg.n_groups ||
-		    !lease_row_is_newer(c, v->head.node, &row->version, &c->intents[g].version))
+		if (g >= c->cfg.n_groups || !lease_row_is_newer(c, v->head.node, &row->version,
+								&c->desired.groups[g].version))
 			continue;
-		c->intents[g] = *row;
+		c->desired.groups[g] = *row;
 		changed = true;
 	}
 	for (uint16_t i = 0; i < v->n_nodes; i++) {
@@ -294,7 +295,7 @@ static void take_intents(struct core *c, const struct vector *v)
 		unsigned int n = v->first_node + i;
 
 		if (n >= c->cfg.n_nodes || !lease_row_is_newer(c, v->head.node, &row->version,
-							       &c->node_intents[n].version))
+							       &c->desired.nodes[n].version))
 			continue;
 		node_row_changed(c, (uint8_t)n, row);
 		changed = true;
@@ -304,9 +305,9 @@ static void take_intents(struct core *c, const struct vector *v)
 		unsigned int at = v->first_volume + i;
 
 		if (at >= c->cfg.n_volumes || !lease_row_is_newer(c, v->head.node, &row->version,
-								  &c->volume_intents[at].version))
+								  &c->desired.volumes[at].version))
 			continue;
-		c->volume_intents[at] = *row;
+		c->desired.volumes[at] = *row;
 		changed = true;
 	}
 	if (changed)
@@ -318,13 +319,13 @@ static void take_group(struct core *c, struct peer *p, uint16_t group,
 		       const struct group_actual *is)
 {
 	const struct group_actual *was = &p->groups[group];
-	ha_time *let_go = &c->groups[group].let_go;
+	ha_time *let_go = &c->groups.entries[group].let_go;
 
 	if (is->state != was->state) {
 		bool served = was->state == GROUP_ONLINE && was->obstacle < OBSTACLE_CONFLICT;
 
 		served |= was->state == GROUP_STOPPING && let_go->us;
-		if (served && c->intents[group].wanted == WANTED_ONLINE)
+		if (served && c->desired.groups[group].wanted == WANTED_ONLINE)
 			*let_go = c->now;
 		else
 			*let_go = HA_TIME_ZERO;
@@ -374,7 +375,7 @@ void vector_heard(struct core *c, const struct vector *v, uint8_t link)
 		return; /* a former life, or one that does not remember it yet (D2, P6) */
 	take_echo(c, h->node, h);
 	forget_heard(c, h);
-	if (h->peer[c->self].incarnation != own(c)->incarnation || !c->ready)
+	if (h->peer[c->self].incarnation != own(c)->incarnation || !c->node.incarnation_stored)
 		return; /* it has not heard this life of ours: it may be a recording (D1) */
 	if (p->verified) {
 		bool older = h->incarnation != p->head.incarnation

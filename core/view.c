@@ -45,8 +45,9 @@ static bool fits_in(const struct core *c, unsigned int n)
 /* Rule J8: a node that is being removed joins no view, so that it goes on holding nothing. */
 static bool is_being_removed(const struct core *c, unsigned int n)
 {
-	return c->cluster.regroups && c->cluster.config_hash == c->ready_hash &&
-	       node_mask_has(c->pending_removes, n);
+	return c->desired.cluster.regroups &&
+	       c->desired.cluster.config_hash == c->reconfig.ready_hash &&
+	       node_mask_has(c->reconfig.removes, n);
 }
 
 static bool candidate(const struct core *c, unsigned int n)
@@ -94,7 +95,7 @@ static void fill_input(const struct core *c, const struct clique_question *q,
 	node_mask_for_each (n, q->candidates)
 		ret->edges[n] = mutual(heard, n);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		const struct group_intent *row = &c->intents[g];
+		const struct group_intent *row = &c->desired.groups[g];
 
 		if (row->wanted == WANTED_ONLINE && row->owner < c->cfg.n_nodes)
 			ret->groups[row->owner]++;
@@ -146,8 +147,8 @@ static node_mask clique(struct core *c)
 	node_mask candidates = node_bit(c->self);
 	struct clique_question question = {
 		.members = view_newest_members(c),
-		.waived = c->waived,
-		.held_out = hold_is_steady(c, c->disk.against) ? c->disk.against : 0,
+		.waived = c->quorum.discounted,
+		.held_out = hold_is_steady(c, c->qdisk.against) ? c->qdisk.against : 0,
 		.intent_digest = own(c)->intent_digest};
 	unsigned int n;
 
@@ -160,28 +161,29 @@ static node_mask clique(struct core *c)
 	question.hears[c->self] = candidates & ~node_bit(c->self);
 	question.keeps_out[c->self] = detect_quarantined_here(c);
 	node_mask_for_each (n, candidates & ~node_bit(c->self)) {
-		question.hears[n] = c->hears[n] & candidates;
+		question.hears[n] = c->membership.reachable_from[n] & candidates;
 		question.keeps_out[n] = c->peers[n].head.quarantined;
 	}
 	/* a search can take long for 32 nodes: only when something changed */
-	if (memcmp(&question, &c->clique_question, sizeof question) != 0) {
-		c->clique_question = question;
-		c->clique = search(c, &question);
+	if (memcmp(&question, &c->membership.clique_key, sizeof question) != 0) {
+		c->membership.clique_key = question;
+		c->membership.clique = search(c, &question);
 	}
-	return c->clique;
+	return c->membership.clique;
 }
 
 static void update_wanted(struct core *c)
 {
-	bool out = own(c)->mode == NODE_MODE_STOPPED || !c->ready || forget_waits_until(c).us;
+	bool out = own(c)->mode == NODE_MODE_STOPPED || !c->node.incarnation_stored ||
+		   forget_waits_until(c).us;
 	node_mask wanted = out ? 0 : regroup_until(c).us ? own(c)->installed.members : clique(c);
 
 	if (wanted == own(c)->wanted)
 		return;
 	if (!own(c)->wanted)
-		c->listens_since = c->now;
+		c->membership.active_since = c->now;
 	own(c)->wanted = wanted;
-	c->wanted_since = c->now;
+	c->membership.proposed_since = c->now;
 	todo(c, TODO_AGAIN);
 }
 
@@ -197,9 +199,9 @@ static void say_view(struct core *c, enum event_id id, const struct view *v, nod
 /* Rule V4, second half: never beyond what is on disk. */
 static bool epoch_is_reserved(struct core *c, uint64_t epoch)
 {
-	if (epoch <= c->reserve)
+	if (epoch <= c->persist.epoch_reserve)
 		return true;
-	if (c->reserve_in_flight < epoch)
+	if (c->persist.reserve_in_flight < epoch)
 		todo(c, TODO_PERSIST);
 	return false;
 }
@@ -248,19 +250,20 @@ static void accept(struct core *c, const struct view *v)
 	unsigned int n;
 
 	if (own(c)->accepted.members)
-		c->doubted = own(c)->accepted;
-	undo_exclusions(c, &c->doubted);
-	if (is_self(c, c->doubted.coordinator))
-		c->doubted.members = 0; /* our own, and not undone above: it was installed */
+		c->membership.unconfirmed_view = own(c)->accepted;
+	undo_exclusions(c, &c->membership.unconfirmed_view);
+	if (is_self(c, c->membership.unconfirmed_view.coordinator))
+		c->membership.unconfirmed_view.members =
+			0; /* our own, and not undone above: it was installed */
 	own(c)->promised = v->epoch;
 	own(c)->accepted = *v;
 	epoch_heard(c, v->epoch);
-	c->left_out = 0;
+	c->membership.left_out_epoch = 0;
 	node_mask_for_each (n, core_all(c) & ~v->members) {
 		c->peers[n].excluded_before = c->peers[n].excluded;
 		c->peers[n].excluded = v->epoch; /* no grant to an older lease of it (L8) */
-		if (c->peers[n].included > c->left_out)
-			c->left_out = c->peers[n].included;
+		if (c->peers[n].included > c->membership.left_out_epoch)
+			c->membership.left_out_epoch = c->peers[n].included;
 	}
 	waive_end(c, v->members);
 	node_mask_for_each (n, v->members) {
@@ -397,13 +400,15 @@ static ha_time stable_at(const struct core *c)
 
 	if (only_removes(c, own(c)->wanted) || all_begin(c))
 		return HA_TIME_ZERO;
-	return ha_time_add(alone ? c->listens_since : c->wanted_since, c->cfg.timeout_us);
+	return ha_time_add(alone ? c->membership.active_since : c->membership.proposed_since,
+			   c->cfg.timeout_us);
 }
 
 /* Rule B12: a half's epoch is on the quorum disk first, so that the other half goes on above it. */
 static bool epoch_is_told(const struct core *c, const struct view *v)
 {
-	return !c->cfg.disk_timeout_us || core_majority(c, v->members) || v->epoch <= c->disk.epoch;
+	return !c->cfg.disk_timeout_us || core_majority(c, v->members) ||
+	       v->epoch <= c->qdisk.epoch;
 }
 
 /* The newest view that one of them comes from, without a break (docs/volumes.md, rule U11). */
@@ -421,7 +426,7 @@ static uint64_t newest_left(const struct core *c, node_mask members)
 
 static void propose(struct core *c)
 {
-	struct view v = {.epoch = alone_epoch(c, c->epoch_seen + 1),
+	struct view v = {.epoch = alone_epoch(c, c->membership.highest_epoch + 1),
 			 .members = own(c)->wanted,
 			 .coordinator = c->self};
 
@@ -429,7 +434,7 @@ static void propose(struct core *c)
 	    !epoch_is_reserved(c, v.epoch) || !epoch_is_told(c, &v))
 		return;
 	say_view(c, EVENT_VIEW_PROPOSED, &v, own(c)->installed.members);
-	c->stood = newest_left(c, v.members);
+	c->replicas.source_epoch = newest_left(c, v.members);
 	accept(c, &v);
 }
 
@@ -453,7 +458,7 @@ static void withdraw(struct core *c)
 	if (own(c)->installed.epoch || !own(c)->accepted.members ||
 	    own(c)->accepted.members == own(c)->wanted)
 		return;
-	c->doubted = own(c)->accepted;
+	c->membership.unconfirmed_view = own(c)->accepted;
 	own(c)->accepted.members = 0;
 	own(c)->accepted.coordinator = NODE_NONE;
 	todo(c, TODO_AGAIN);
@@ -469,9 +474,9 @@ static void promise_installed(struct core *c)
 		const struct peer *p = &c->peers[n];
 		const struct view *v = &p->head.installed;
 
-		if (!c->ready || own(c)->accepted.members || !p->heard || p->mismatch ||
-		    v->epoch <= own(c)->promised || node_mask_has(v->members, c->self) ||
-		    !epoch_is_reserved(c, v->epoch))
+		if (!c->node.incarnation_stored || own(c)->accepted.members || !p->heard ||
+		    p->mismatch || v->epoch <= own(c)->promised ||
+		    node_mask_has(v->members, c->self) || !epoch_is_reserved(c, v->epoch))
 			continue;
 		own(c)->promised = v->epoch;
 		todo(c, TODO_AGAIN);
@@ -489,11 +494,11 @@ static void install(struct core *c)
 			  : !view_equal(&c->peers[k].head.installed, &own(c)->accepted))
 		return; /* some member may still refuse it, and then it is nobody's view (V5) */
 	own(c)->installed = own(c)->accepted;
-	c->installed_at = c->now;
-	c->fence_needed = 0;
-	c->counter = 0;
-	c->reaffirmed = false;
-	c->proof_said = c->dark_said = c->wait_said = 0;
+	c->membership.installed_at = c->now;
+	c->fencing.needed = 0;
+	c->desired.version_counter = 0;
+	c->desired.recommitted = false;
+	c->placement.down_logged = c->placement.fips_blocked_logged = c->placement.wait_logged = 0;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct peer *p = &c->peers[n];
 
@@ -511,7 +516,7 @@ static void install(struct core *c)
 
 void view_step(struct core *c)
 {
-	undo_exclusions(c, &c->doubted);
+	undo_exclusions(c, &c->membership.unconfirmed_view);
 	if (!is_self(c, own(c)->accepted.coordinator))
 		undo_exclusions(c, &own(c)->accepted);
 	update_wanted(c);
@@ -540,7 +545,7 @@ ha_time view_deadline(const struct core *c)
 		t = ha_time_min(t, regroup_until(c));
 	if (!own(c)->agreed)
 		t = ha_time_min(t, agreed_at(c));
-	if (!c->ready || !may_propose(c))
+	if (!c->node.incarnation_stored || !may_propose(c))
 		return t;
 	at = stable_at(c);
 	return ha_time_reached(at, c->now) ? t : ha_time_min(t, at); /* past: waits for the disk */

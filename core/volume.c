@@ -20,7 +20,7 @@ static const struct core_volume_config *config_of(const struct core *c, unsigned
 /* The row is of this view, and this node was given the volume last. */
 static bool is_ours(const struct core *c, unsigned int v)
 {
-	const struct volume_intent *row = &c->volume_intents[v];
+	const struct volume_intent *row = &c->desired.volumes[v];
 
 	return own(c)->installed.epoch && row->version.epoch == own(c)->installed.epoch &&
 	       row->by == c->self;
@@ -29,7 +29,7 @@ static bool is_ours(const struct core *c, unsigned int v)
 /* The row says what this node said last. */
 static bool is_in_row(const struct core *c, unsigned int v)
 {
-	const struct volume_intent *row = &c->volume_intents[v];
+	const struct volume_intent *row = &c->desired.volumes[v];
 	const struct volume_actual *told = &c->peers[c->self].volumes[v];
 
 	return is_ours(c, v) && told->with && row->word >= told->word && row->current == told->with;
@@ -37,7 +37,7 @@ static bool is_in_row(const struct core *c, unsigned int v)
 
 static bool is_promoted(const struct core *c, unsigned int v)
 {
-	return node_mask_has(c->copies[v].report.promoted, c->self);
+	return node_mask_has(c->replicas.entries[v].report.promoted, c->self);
 }
 
 static bool is_cut_off(const struct copy *k)
@@ -50,11 +50,11 @@ static bool is_cut_off(const struct copy *k)
 static bool is_given_up(const struct core *c, unsigned int v)
 {
 	uint16_t i = config_of(c, v)->resource;
-	const struct resource *r = &c->resources[i];
+	const struct resource *r = &c->groups.resources[i];
 
 	return r->state == RESOURCE_START_FAILED ||
 	       (r->state == RESOURCE_OFFLINE &&
-		(!c->groups[c->cfg.resources[i].group].run || r->stop));
+		(!c->groups.entries[c->cfg.resources[i].group].run || r->stop));
 }
 
 /*
@@ -63,12 +63,12 @@ static bool is_given_up(const struct core *c, unsigned int v)
  */
 static bool is_for_nothing(const struct core *c, unsigned int v)
 {
-	const struct volume_intent *row = &c->volume_intents[v];
-	const struct copy_report *report = &c->copies[v].report;
+	const struct volume_intent *row = &c->desired.volumes[v];
+	const struct copy_report *report = &c->replicas.entries[v].report;
 
 	return is_ours(c, v) && row->current == node_bit(c->self) && !row->request.number &&
-	       copy_is_whole(report->copy) && !report->ahead && !c->copies[v].used &&
-	       !c->copies[v].ran;
+	       copy_is_whole(report->copy) && !report->ahead && !c->replicas.entries[v].used &&
+	       !c->replicas.entries[v].ran;
 }
 
 /*
@@ -77,10 +77,10 @@ static bool is_for_nothing(const struct core *c, unsigned int v)
  */
 static void update_solo(struct core *c, unsigned int v)
 {
-	struct copy *k = &c->copies[v];
+	struct copy *k = &c->replicas.entries[v];
 	uint16_t i = config_of(c, v)->resource;
 
-	k->ran |= i != UINT16_MAX && c->resources[i].state == RESOURCE_ONLINE;
+	k->ran |= i != UINT16_MAX && c->groups.resources[i].state == RESOURCE_ONLINE;
 	if (k->solo == SOLO_NOT && config_of(c, v)->resource != UINT16_MAX &&
 	    is_for_nothing(c, v) && is_given_up(c, v)) {
 		k->before = config_of(c, v)->copies;
@@ -88,7 +88,7 @@ static void update_solo(struct core *c, unsigned int v)
 	}
 	if (k->solo == SOLO_NOT)
 		return;
-	if (is_promoted(c, v) || c->volume_intents[v].by != c->self ||
+	if (is_promoted(c, v) || c->desired.volumes[v].by != c->self ||
 	    (k->solo == SOLO_UNDONE && is_in_row(c, v)))
 		k->solo = SOLO_NOT;
 	else if (is_given_up(c, v))
@@ -101,8 +101,8 @@ static void update_solo(struct core *c, unsigned int v)
  */
 static node_mask who_was_mended(const struct core *c, unsigned int v)
 {
-	const struct copy_report *report = &c->copies[v].report;
-	node_mask current = c->volume_intents[v].current, copies = config_of(c, v)->copies;
+	const struct copy_report *report = &c->replicas.entries[v].report;
+	node_mask current = c->desired.volumes[v].current, copies = config_of(c, v)->copies;
 	node_mask same = report->in_sync & own(c)->installed.members;
 
 	if (report->promoted || !copy_is_whole(report->copy))
@@ -117,7 +117,7 @@ static node_mask who_was_mended(const struct core *c, unsigned int v)
 /* Who has every write, by what the kernel says; 0: this node does not have the volume. */
 static node_mask who_has_all(const struct core *c, unsigned int v)
 {
-	const struct copy *k = &c->copies[v];
+	const struct copy *k = &c->replicas.entries[v];
 	uint16_t i = config_of(c, v)->resource;
 
 	if (k->solo == SOLO_UNDONE)
@@ -126,7 +126,7 @@ static node_mask who_has_all(const struct core *c, unsigned int v)
 		return is_cut_off(k) && copies_usable(c, v, c->self) ? node_bit(c->self) : 0;
 	if (i == UINT16_MAX)
 		return 0;
-	if (c->resources[i].state == RESOURCE_OFFLINE)
+	if (c->groups.resources[i].state == RESOURCE_OFFLINE)
 		return who_was_mended(c, v);
 	if (!is_promoted(c, v))
 		return 0;
@@ -139,7 +139,7 @@ static node_mask who_has_all(const struct core *c, unsigned int v)
 /* True if it is a new word. */
 static bool tell_word(struct core *c, unsigned int v)
 {
-	const struct volume_intent *row = &c->volume_intents[v];
+	const struct volume_intent *row = &c->desired.volumes[v];
 	struct volume_actual *told = &c->peers[c->self].volumes[v];
 	node_mask with = who_has_all(c, v);
 	bool overwritten = is_ours(c, v) && row->word >= told->word && row->current != with;
@@ -147,7 +147,7 @@ static bool tell_word(struct core *c, unsigned int v)
 	if (with == told->with && !(with && overwritten))
 		return false;
 	told->word = (told->word > row->word ? told->word : row->word) + 1;
-	told->lost_s = row->current & ~with ? c->copies[v].report.wall_s : row->lost_s;
+	told->lost_s = row->current & ~with ? c->replicas.entries[v].report.wall_s : row->lost_s;
 	told->with = with;
 	return true;
 }
@@ -160,7 +160,7 @@ static bool tell_word(struct core *c, unsigned int v)
  */
 static bool may_join(const struct core *c, unsigned int v, unsigned int node)
 {
-	const struct volume_intent *row = &c->volume_intents[v];
+	const struct volume_intent *row = &c->desired.volumes[v];
 
 	if (!node_mask_has(own(c)->installed.members, node))
 		return false;
@@ -169,14 +169,14 @@ static bool may_join(const struct core *c, unsigned int v, unsigned int node)
 	if (row->version.epoch != own(c)->installed.epoch)
 		return false;
 	return !node_mask_has(row->current, c->self) || is_promoted(c, v) ||
-	       c->copies[v].report.ahead ||
+	       c->replicas.entries[v].report.ahead ||
 	       (node_mask_has(row->current, node) && !copies_in_use(c, v));
 }
 
 /* The copy on `node` is connected, or is allowed to connect and has not dropped out since. */
 static bool is_linked(const struct core *c, unsigned int v, unsigned int node)
 {
-	const struct copy *k = &c->copies[v];
+	const struct copy *k = &c->replicas.entries[v];
 
 	return node_mask_has(k->report.connected, node) ||
 	       (k->told && node_mask_has(k->clearance.link & ~k->fell, node) &&
@@ -185,7 +185,7 @@ static bool is_linked(const struct core *c, unsigned int v, unsigned int node)
 
 static node_mask link_of(const struct core *c, unsigned int v)
 {
-	const struct copy *k = &c->copies[v];
+	const struct copy *k = &c->replicas.entries[v];
 	node_mask mask = 0;
 	unsigned int n;
 
@@ -213,12 +213,12 @@ static bool is_new(const struct core *c, unsigned int v)
 		return false;
 	return copies_in_doubt(c, v)
 		       ? forget_has_caught_up(c)
-		       : c->volume_intents[v].version.epoch == own(c)->installed.epoch;
+		       : c->desired.volumes[v].version.epoch == own(c)->installed.epoch;
 }
 
 static void tell_kernel(struct core *c, unsigned int v, bool written)
 {
-	struct copy *k = &c->copies[v];
+	struct copy *k = &c->replicas.entries[v];
 	node_mask with = c->peers[c->self].volumes[v].with;
 	const struct copy_clearance clearance = {
 		.volume = (uint8_t)v,
@@ -255,13 +255,13 @@ static const char *why_it_waits(const struct core *c, unsigned int v)
 
 static void say_waiting(struct core *c, unsigned int v)
 {
-	struct copy *k = &c->copies[v];
+	struct copy *k = &c->replicas.entries[v];
 	ha_time at = ha_time_add(k->frozen_since, WAIT_TOLD_US);
 
 	if (!k->report.frozen || k->wait_said)
 		return;
 	if (!ha_time_reached(at, c->now)) {
-		c->groups_deadline = ha_time_min(c->groups_deadline, at);
+		c->groups.deadline = ha_time_min(c->groups.deadline, at);
 		return;
 	}
 	k->wait_said = true;
@@ -273,7 +273,7 @@ static void say_waiting(struct core *c, unsigned int v)
 /* The end of a wait, and which copies it was for. */
 static void say_missing(struct core *c, unsigned int v)
 {
-	struct copy *k = &c->copies[v];
+	struct copy *k = &c->replicas.entries[v];
 	node_mask missing = config_of(c, v)->copies & ~c->peers[c->self].volumes[v].with;
 	uint64_t waited_us = k->report.frozen ? ha_time_since(c->now, k->frozen_since) : 0;
 
@@ -291,7 +291,8 @@ static void say_missing(struct core *c, unsigned int v)
  */
 static ha_time wait_until(const struct core *c, unsigned int v)
 {
-	const struct group *g = &c->groups[c->cfg.resources[config_of(c, v)->resource].group];
+	const struct group *g =
+		&c->groups.entries[c->cfg.resources[config_of(c, v)->resource].group];
 
 	return ha_time_add(g->goal_since, 2 * c->cfg.timeout_us);
 }
@@ -299,23 +300,23 @@ static ha_time wait_until(const struct core *c, unsigned int v)
 /* So long a start waits for clearance to promote alone; then it is tried, and says why it fails. */
 static ha_time ask_until(const struct core *c, unsigned int v)
 {
-	return ha_time_add(c->copies[v].asked,
+	return ha_time_add(c->replicas.entries[v].asked,
 			   c->cfg.resources[config_of(c, v)->resource].start_timeout_us);
 }
 
 /* The next moment that its start depends on. */
 static void set_deadline(struct core *c, unsigned int v)
 {
-	const struct copy *k = &c->copies[v];
+	const struct copy *k = &c->replicas.entries[v];
 	ha_time at = k->waits ? wait_until(c, v) : ask_until(c, v);
 
 	if ((k->waits || (k->solo == SOLO_ASKED && !k->ready)) && !ha_time_reached(at, c->now))
-		c->groups_deadline = ha_time_min(c->groups_deadline, at);
+		c->groups.deadline = ha_time_min(c->groups.deadline, at);
 }
 
 static bool update(struct core *c, unsigned int v, bool kept)
 {
-	struct copy *k = &c->copies[v];
+	struct copy *k = &c->replicas.entries[v];
 	struct volume_actual *told = &c->peers[c->self].volumes[v];
 	const struct volume_actual before = *told;
 	bool written;
@@ -364,7 +365,7 @@ void volume_step(struct core *c)
 void volume_heard(struct core *c, const struct core_event *event)
 {
 	const struct copy_report *report = &event->volume;
-	struct copy *k = &c->copies[report->volume % VOLUMES_MAX];
+	struct copy *k = &c->replicas.entries[report->volume % VOLUMES_MAX];
 
 	if (report->volume >= c->cfg.n_volumes || report->copy >= COPY_STATE_COUNT_)
 		return;
@@ -398,13 +399,13 @@ static unsigned int volume_of(const struct core *c, uint16_t resource)
  */
 static node_mask who_takes_part(const struct core *c, unsigned int v)
 {
-	const struct copy_report *report = &c->copies[v].report;
+	const struct copy_report *report = &c->replicas.entries[v].report;
 	node_mask members = own(c)->installed.members, complete = 0;
 	unsigned int n;
 
 	if (!config_of(c, v)->database)
 		return report->connected & members & ~report->promoted;
-	node_mask_for_each (n, members & c->volume_intents[v].current)
+	node_mask_for_each (n, members & c->desired.volumes[v].current)
 		complete |= copy_is_whole(c->peers[n].volumes[v].copy) ? node_bit(n) : 0;
 	return complete;
 }
@@ -412,8 +413,8 @@ static node_mask who_takes_part(const struct core *c, unsigned int v)
 bool volume_may_start(struct core *c, uint16_t index)
 {
 	unsigned int v = volume_of(c, index);
-	struct copy *k = &c->copies[v % VOLUMES_MAX];
-	const struct volume_intent *row = &c->volume_intents[v % VOLUMES_MAX];
+	struct copy *k = &c->replicas.entries[v % VOLUMES_MAX];
+	const struct volume_intent *row = &c->desired.volumes[v % VOLUMES_MAX];
 	node_mask members = own(c)->installed.members, missing;
 
 	if (v == c->cfg.n_volumes)
@@ -449,7 +450,7 @@ void volume_order(const struct core *c, uint16_t index, struct core_action *star
 
 	if (v == c->cfg.n_volumes)
 		return;
-	start->resource.alone = c->copies[v].ready;
-	start->resource.force = start->resource.alone && c->volume_intents[v].force &&
-				!copy_is_whole(c->copies[v].report.copy);
+	start->resource.alone = c->replicas.entries[v].ready;
+	start->resource.force = start->resource.alone && c->desired.volumes[v].force &&
+				!copy_is_whole(c->replicas.entries[v].report.copy);
 }

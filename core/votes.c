@@ -4,17 +4,17 @@
 
 node_mask core_all(const struct core *c)
 {
-	return c->all;
+	return c->membership.configured;
 }
 
 void core_count_votes(struct core *c)
 {
-	c->all = 0;
+	c->membership.configured = 0;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
-		c->all |= c->cfg.nodes[n].removed ? 0 : node_bit(n);
-		c->votes[n] = c->cfg.nodes[n].votes;
+		c->membership.configured |= c->cfg.nodes[n].removed ? 0 : node_bit(n);
+		c->quorum.votes[n] = c->cfg.nodes[n].votes;
 	}
-	c->votes_total = core_votes(c, c->all);
+	c->quorum.votes_total = core_votes(c, c->membership.configured);
 }
 
 uint32_t core_votes(const struct core *c, node_mask mask)
@@ -39,12 +39,12 @@ node_mask core_voters(const struct core *c)
 
 bool core_majority(const struct core *c, node_mask mask)
 {
-	return core_votes(c, mask) * 2 > c->votes_total;
+	return core_votes(c, mask) * 2 > c->quorum.votes_total;
 }
 
 bool core_needs_off(const struct core *c)
 {
-	return c->cfg.takeover == TAKEOVER_FENCE || c->cluster.fences;
+	return c->cfg.takeover == TAKEOVER_FENCE || c->desired.cluster.fences;
 }
 
 /* Fencing could decide between halves (X8), whether or not the configuration asks for that. */
@@ -67,28 +67,31 @@ static bool can_fence_halves(const struct core *c)
  */
 bool core_fences_halves(const struct core *c)
 {
-	if (!c->cluster.regroups || c->cfg.takeover == TAKEOVER_FENCE)
-		return c->cfg.fence_tie && c->cluster.regroups == c->cluster.fences;
-	return c->cluster.fences && c->cluster.config_hash == c->cfg.config_hash &&
+	if (!c->desired.cluster.regroups || c->cfg.takeover == TAKEOVER_FENCE)
+		return c->cfg.fence_tie && c->desired.cluster.regroups == c->desired.cluster.fences;
+	return c->desired.cluster.fences && c->desired.cluster.config_hash == c->cfg.config_hash &&
 	       can_fence_halves(c);
 }
 
 bool core_tie(const struct core *c, node_mask mask)
 {
-	return core_votes(c, mask) * 2 == c->votes_total && core_fences_halves(c);
+	return core_votes(c, mask) * 2 == c->quorum.votes_total && core_fences_halves(c);
 }
 
 /* Rule J4. Rule J9: another takeover leaves the halves as they are, and the disk is the same. */
 static bool disk_decides(const struct core *c)
 {
-	bool meets = c->only_removed && c->cluster.config_hash == c->cfg.config_hash;
+	bool meets =
+		c->reconfig.only_removed && c->desired.cluster.config_hash == c->cfg.config_hash;
 
-	return c->cfg.disk_timeout_us && (c->cluster.regroups == c->cluster.fences || meets);
+	return c->cfg.disk_timeout_us &&
+	       (c->desired.cluster.regroups == c->desired.cluster.fences || meets);
 }
 
 bool core_half(const struct core *c, node_mask mask)
 {
-	return core_tie(c, mask) || (disk_decides(c) && core_votes(c, mask) * 2 == c->votes_total);
+	return core_tie(c, mask) ||
+	       (disk_decides(c) && core_votes(c, mask) * 2 == c->quorum.votes_total);
 }
 
 bool core_half_held(const struct core *c, node_mask mask)
@@ -104,7 +107,7 @@ bool core_half_held(const struct core *c, node_mask mask)
 bool core_quorate(const struct core *c, node_mask mask)
 {
 	return core_majority(c, mask) || (mask == node_bit(c->self) && alone_is_enough(c)) ||
-	       (core_tie(c, mask) && !(core_voters(c) & ~mask & ~c->waived)) ||
+	       (core_tie(c, mask) && !(core_voters(c) & ~mask & ~c->quorum.discounted)) ||
 	       (core_half(c, mask) && hold_is_steady(c, core_all(c) & ~mask));
 }
 
@@ -114,7 +117,7 @@ static bool can_hold(const struct core *c, node_mask half)
 	unsigned int n;
 
 	node_mask_for_each (n, half) {
-		if (!c->peers[n].head.on_disk || node_mask_has(c->disk.apart, n))
+		if (!c->peers[n].head.on_disk || node_mask_has(c->qdisk.apart, n))
 			return false;
 	}
 	return core_half(c, half);
@@ -126,6 +129,7 @@ bool core_can_go_on(const struct core *c, node_mask staying)
 	node_mask absent = core_voters(c) & ~own(c)->installed.members;
 
 	return core_quorate(c, staying) || c->cfg.arbiter ||
-	       (c->cfg.disk_timeout_us ? can_hold(c, staying)
-				       : core_tie(c, staying) && !(absent & ~c->with));
+	       (c->cfg.disk_timeout_us
+			? can_hold(c, staying)
+			: core_tie(c, staying) && !(absent & ~c->quorum.synced_peers));
 }

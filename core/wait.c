@@ -13,7 +13,7 @@
 /* Members where it is online by order, and is to stay. */
 static node_mask online_on(const struct core *c, uint16_t group)
 {
-	uint8_t owner = c->intents[group].owner;
+	uint8_t owner = c->desired.groups[group].owner;
 
 	return node_mask_has(own(c)->installed.members, owner) && team_stays(c, group) &&
 			       c->peers[owner].groups[group].state == GROUP_ONLINE
@@ -43,9 +43,9 @@ static node_mask ready_on(const struct core *c, uint16_t group, uint16_t *ret_mi
 /* The time of this wait is over, and no command has come since. */
 static bool start_is_over(const struct core *c, uint16_t group)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 
-	return g->wait_over && g->wait_attempt == c->intents[group].attempt;
+	return g->wait_over && g->wait_attempt == c->desired.groups[group].attempt;
 }
 
 node_mask wait_nodes(const struct core *c, uint16_t group)
@@ -92,10 +92,10 @@ enum group_block wait_block(const struct core *c, uint16_t group, uint16_t *ret_
 
 static void say_wait(struct core *c, enum event_id id, uint16_t group, uint16_t other, bool stop)
 {
-	const struct group *g = &c->groups[group];
+	const struct group *g = &c->groups.entries[group];
 	const struct core_group_config *cfg = &c->cfg.groups[group];
-	struct event *e =
-		group_say(c, id, group, stop ? c->intents[group].owner : NODE_NONE, other, stop);
+	struct event *e = group_say(c, id, group, stop ? c->desired.groups[group].owner : NODE_NONE,
+				    other, stop);
 	if (id == EVENT_GROUP_WAITING) {
 		e->arg[2] = stop ? cfg->stop_wait_us : cfg->start_wait_us;
 		return;
@@ -106,24 +106,24 @@ static void say_wait(struct core *c, enum event_id id, uint16_t group, uint16_t 
 
 void wait_start(struct core *c, uint16_t group, uint16_t other)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 	uint16_t missing;
 	ha_time until;
 
 	/* no time limit if it stopped for the others' sake, or they run and it cannot join them */
 	if (!c->cfg.groups[group].start_wait_continue &&
-	    (c->intents[group].cause == CAUSE_TOGETHER || ready_on(c, group, &missing)))
+	    (c->desired.groups[group].cause == CAUSE_TOGETHER || ready_on(c, group, &missing)))
 		return;
-	if (!g->waiting || g->wait_attempt != c->intents[group].attempt) {
+	if (!g->waiting || g->wait_attempt != c->desired.groups[group].attempt) {
 		g->waiting = true;
 		g->wait_over = false;
-		g->wait_attempt = c->intents[group].attempt;
+		g->wait_attempt = c->desired.groups[group].attempt;
 		g->wait_since = c->now;
 		say_wait(c, EVENT_GROUP_WAITING, group, other, false);
 	}
 	until = ha_time_add(g->wait_since, c->cfg.groups[group].start_wait_us);
 	if (!ha_time_reached(until, c->now)) {
-		c->place_deadline = ha_time_min(c->place_deadline, until);
+		c->placement.deadline = ha_time_min(c->placement.deadline, until);
 		return;
 	}
 	g->wait_over = true;
@@ -133,7 +133,7 @@ void wait_start(struct core *c, uint16_t group, uint16_t other)
 
 void wait_clear(struct core *c, uint16_t group)
 {
-	c->groups[group].waiting = c->groups[group].wait_over = false;
+	c->groups.entries[group].waiting = c->groups.entries[group].wait_over = false;
 }
 
 /* On its way to stop, by a command or with its node, and not yet there. */
@@ -143,7 +143,7 @@ static bool is_stopping(const struct core *c, uint16_t group)
 
 	node_mask_for_each (n, own(c)->installed.members) {
 		if (c->peers[n].groups[group].state != GROUP_OFFLINE &&
-		    (row_stops_group(&c->intents[group]) || place_leaves(c, n)))
+		    (row_stops_group(&c->desired.groups[group]) || place_leaves(c, n)))
 			return true;
 	}
 	return false;
@@ -163,7 +163,7 @@ bool wait_all_leave(const struct core *c)
 /* What its stop is part of, of enum stop_wait. */
 static uint8_t occasion(const struct core *c, uint16_t group)
 {
-	if (row_stops_group(&c->intents[group]))
+	if (row_stops_group(&c->desired.groups[group]))
 		return STOP_WAIT_GROUP;
 	return wait_all_leave(c) ? STOP_WAIT_CLUSTER : STOP_WAIT_NODE;
 }
@@ -180,10 +180,11 @@ static uint16_t stops_after(const struct core *c, uint16_t group)
 
 uint16_t wait_stop_for(const struct core *c, uint16_t group)
 {
-	uint8_t owner = c->intents[group].owner;
+	uint8_t owner = c->desired.groups[group].owner;
 	uint8_t when = c->cfg.groups[group].stop_wait_when;
 
-	if (!node_mask_has(own(c)->installed.members, owner) || c->groups[group].stop_wait_over ||
+	if (!node_mask_has(own(c)->installed.members, owner) ||
+	    c->groups.entries[group].stop_wait_over ||
 	    c->peers[owner].groups[group].state == GROUP_OFFLINE)
 		return UINT16_MAX;
 	if (team_stops_first(c, group) != UINT16_MAX)
@@ -193,7 +194,7 @@ uint16_t wait_stop_for(const struct core *c, uint16_t group)
 
 bool wait_stop(struct core *c, uint16_t group)
 {
-	struct group *g = &c->groups[group];
+	struct group *g = &c->groups.entries[group];
 	uint16_t other = wait_stop_for(c, group);
 	ha_time until;
 
@@ -206,7 +207,7 @@ bool wait_stop(struct core *c, uint16_t group)
 	}
 	until = ha_time_add(g->stop_wait_since, c->cfg.groups[group].stop_wait_us);
 	if (!ha_time_reached(until, c->now)) {
-		c->place_deadline = ha_time_min(c->place_deadline, until);
+		c->placement.deadline = ha_time_min(c->placement.deadline, until);
 		return true;
 	}
 	g->stop_wait_over = true;
@@ -231,10 +232,10 @@ bool wait_parted(const struct core *c, uint16_t group)
 	if (!cfg->start_same_node || !cfg->start_wait_continue)
 		return !team_stays(c, group);
 	/* it can do without them, but if it can be with them, it is */
-	return wait_drawn_from(c, group, c->intents[group].owner);
+	return wait_drawn_from(c, group, c->desired.groups[group].owner);
 }
 
 void wait_stop_clear(struct core *c, uint16_t group)
 {
-	c->groups[group].stop_waiting = c->groups[group].stop_wait_over = false;
+	c->groups.entries[group].stop_waiting = c->groups.entries[group].stop_wait_over = false;
 }

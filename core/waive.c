@@ -14,7 +14,7 @@ bool waive_half_holds(const struct core *c, node_mask mask)
 {
 	if (!core_tie(c, mask))
 		return false;
-	return !(core_voters(c) & ~mask & ~c->with) ||
+	return !(core_voters(c) & ~mask & ~c->quorum.synced_peers) ||
 	       (own(c)->installed.epoch && !(own(c)->installed.members & ~mask));
 }
 
@@ -52,13 +52,14 @@ static void note_with(struct core *c)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, own(c)->installed.members & ~node_bit(c->self) & ~c->with) {
+	node_mask_for_each (n, own(c)->installed.members & ~node_bit(c->self) &
+				       ~c->quorum.synced_peers) {
 		if (core_settled(c, n) && core_settled(c, c->self) && core_same_objects(c, n) &&
 		    c->peers[n].head.intent_digest == own(c)->intent_digest)
-			c->with |= node_bit(n);
+			c->quorum.synced_peers |= node_bit(n);
 	}
 	if (copies_are_known(c))
-		c->sure |= c->with;
+		c->replicas.known_peers |= c->quorum.synced_peers;
 }
 
 void waive_step(struct core *c)
@@ -67,7 +68,7 @@ void waive_step(struct core *c)
 	unsigned int n;
 
 	note_with(c);
-	others = core_voters(c) & c->with & ~own(c)->wanted & ~c->waived;
+	others = core_voters(c) & c->quorum.synced_peers & ~own(c)->wanted & ~c->quorum.discounted;
 	if (!core_fences_halves(c) || !own(c)->wanted)
 		return;
 	node_mask_for_each (n, others) {
@@ -75,7 +76,7 @@ void waive_step(struct core *c)
 
 		if (!is_out(c, n))
 			continue;
-		c->waived |= node_bit(n);
+		c->quorum.discounted |= node_bit(n);
 		todo(c, TODO_AGAIN);
 		core_say(c, EVENT_VOTES_WAIVED, (uint8_t)n,
 			 p->left_incarnation >= p->fenced_incarnation ? PROOF_LEFT : PROOF_FENCED,
@@ -87,12 +88,13 @@ void waive_step(struct core *c)
 /* A view with `members` has been accepted: from now on they may know more than we. */
 void waive_end(struct core *c, node_mask members)
 {
-	c->waived &= ~members;
+	c->quorum.discounted &= ~members;
 }
 
 void waive_forget(struct core *c)
 {
-	c->waived = c->with = c->by_person = c->sure = 0;
+	c->quorum.discounted = c->quorum.synced_peers = c->quorum.admin_confirmed =
+		c->replicas.known_peers = 0;
 }
 
 /*
@@ -102,7 +104,7 @@ void waive_forget(struct core *c)
  */
 static uint64_t own_block(const struct core *c, uint64_t seconds)
 {
-	uint64_t block = (c->epoch_seen >> CONFIRM_BLOCK_BITS) + 1;
+	uint64_t block = (c->membership.highest_epoch >> CONFIRM_BLOCK_BITS) + 1;
 
 	if (seconds < CONFIRM_SECONDS_MAX && block < seconds * NODES_MAX)
 		block = seconds * NODES_MAX;
@@ -124,10 +126,10 @@ uint8_t waive_confirm(struct core *c, const struct request *r)
 	    (c->cfg.arbiter && (alone_receives_peer(c) || (p->kernel.paths && p->kernel.leased))))
 		return ANSWER_TARGET_UP;
 	fence_is_off(c, r->target, incarnation, c->now);
-	if (core_fences_halves(c) && !node_mask_has(c->with, r->target))
-		c->epoch_seen = own_block(c, r->value);
-	c->with |= node_bit(r->target);
-	c->by_person |= node_bit(r->target);
+	if (core_fences_halves(c) && !node_mask_has(c->quorum.synced_peers, r->target))
+		c->membership.highest_epoch = own_block(c, r->value);
+	c->quorum.synced_peers |= node_bit(r->target);
+	c->quorum.admin_confirmed |= node_bit(r->target);
 	alone_confirmed(c);
 	todo(c, TODO_PLACE | TODO_PERSIST | TODO_AGAIN);
 	core_say(c, EVENT_FENCE_BY_PERSON, r->target, incarnation, r->id.number);

@@ -318,7 +318,7 @@ def test_unmappable_state(use_cluster):
     """A renamed lease timer: the upgrade is refused, and a restart after a kill is a cold one."""
     c = use_cluster(cluster().up())
     owner, w = ready(c)
-    since, reason = w.now(), 'cannot map the saved state: quorum_limit.us no longer exists'
+    since, reason = w.now(), 'cannot map the saved state: lease.quorum_limit.us no longer exists'
     rename_saved_field(c, owner, b'quorum_until', b'quorum_limit')
     order = c.run_in(owner, f'{lib.BIN}/holdfastd', '--hand-over', '--config',
                      f'{c.dir}/{owner}/conf', check=False)
