@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Who is heard, late, silent, isolated, quarantined (rules D1 to D5). */
 #include "core/internal.h"
+#include "util/backoff.h"
 
 /* ---- quarantine: nodes that left too often are kept out of views for a while (rule D5) ---- */
 
@@ -21,11 +22,8 @@ void detect_departed(struct core *c, node_mask departed)
 			recent += ha_time_since(c->now, p->flaps[i]) < c->cfg.flap_window_us;
 		if (recent < c->cfg.flap_limit)
 			continue;
-		uint64_t us = c->cfg.quarantine_us;
-		for (uint32_t i = 0; i < p->strikes && us < c->cfg.quarantine_max_us; i++)
-			us *= 2;
-		if (us > c->cfg.quarantine_max_us)
-			us = c->cfg.quarantine_max_us;
+		uint64_t us = backoff_delay_us(p->strikes, c->cfg.quarantine_us,
+					       c->cfg.quarantine_max_us);
 		p->strikes++;
 		p->n_flaps = 0;
 		p->quarantine_until = ha_time_add(c->now, us);

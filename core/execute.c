@@ -8,6 +8,7 @@
  *                        +--later-- FAILED
  */
 #include "core/internal.h"
+#include "util/backoff.h"
 
 /*
  * Rule X10: by how much the others come before us, who may shoot back. Whoever could serve nothing
@@ -106,10 +107,9 @@ static void begin(struct core *c, uint8_t target, enum fence_told told)
 
 static uint64_t retry_wait(const struct core *c, uint32_t rounds)
 {
-	unsigned int shift = rounds > 4 ? 4 : rounds ? rounds - 1 : 0;
-	uint64_t most = c->cfg.fence_retry_wait_us * 10, wait = c->cfg.fence_retry_wait_us << shift;
+	uint64_t first_us = c->cfg.fence_retry_wait_us;
 
-	return wait > most ? most : wait;
+	return backoff_delay_us(rounds ? rounds - 1 : 0, first_us, 10 * first_us);
 }
 
 /* All levels have failed. It is tried again for ever: time alone never proves it off (X7). */

@@ -12,6 +12,7 @@
 #include "include/instance.h"
 
 #include "core/internal.h"
+#include "util/backoff.h"
 
 #define AGAIN_US      (10 * USEC_PER_SEC)
 #define AGAIN_MOST_US (300 * USEC_PER_SEC)
@@ -163,7 +164,7 @@ static uint64_t wait_us(unsigned int failed_times)
 {
 	if (!failed_times)
 		return 0;
-	return failed_times > DOUBLINGS ? AGAIN_MOST_US : AGAIN_US << (failed_times - 1);
+	return backoff_delay_us(failed_times - 1, AGAIN_US, AGAIN_MOST_US);
 }
 
 /* Tried again at once, then ever more slowly, until it was up for as long as the last wait. */

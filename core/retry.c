@@ -4,6 +4,7 @@
  * (rules G6, G10), and a group that failed everywhere is tried again, ever more slowly (G20).
  */
 #include "core/internal.h"
+#include "util/backoff.h"
 
 #define RETRY_US	(10 * USEC_PER_SEC)
 #define RETRY_MOST_US	(300 * USEC_PER_SEC)
@@ -12,7 +13,7 @@
 /* The wait before the next attempt, after `retries` of them. */
 static uint64_t wait_us(unsigned int retries)
 {
-	return retries < RETRY_DOUBLINGS ? RETRY_US << retries : RETRY_MOST_US;
+	return backoff_delay_us(retries, RETRY_US, RETRY_MOST_US);
 }
 
 /* The group has been online where it belongs, and only there, for `limit_us` (0: never is). */

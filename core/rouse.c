@@ -4,6 +4,7 @@
  * without it something that is wanted runs nowhere, say because only it has the newest data.
  */
 #include "core/internal.h"
+#include "util/backoff.h"
 
 /* By all that is known `node` has the newest data of all volumes of the group. */
 static bool may_have_data(const struct core *c, uint16_t group, unsigned int node)
@@ -84,7 +85,7 @@ static void look(struct core *c, uint8_t node, uint16_t group)
 	if (!ha_time_reached(job->look_at, c->now))
 		return;
 	job->look_at = ha_time_add(c->now, job->look_us);
-	job->look_us = 2 * job->look_us < 10 * first_us ? 2 * job->look_us : 10 * first_us;
+	job->look_us = backoff_delay_us(1, job->look_us, 10 * first_us);
 	if (is_busy(job))
 		return;
 	a = core_act(c, CORE_ACTION_FENCE);

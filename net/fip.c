@@ -11,6 +11,7 @@
  * The caller learns what came of it from events (events.c); netlink.c speaks to the kernel.
  */
 #include "net/internal.h"
+#include "util/backoff.h"
 
 #include <errno.h>
 #include <linux/if_addr.h>
@@ -610,13 +611,6 @@ bool net_add(struct net *net, ha_time now)
 #define REMOVALS_TOLD 5
 #define QUIET_US      (60 * USEC_PER_SEC)
 
-static uint64_t longer(uint64_t wait_us, uint64_t most_us)
-{
-	uint64_t us = wait_us ? 2 * wait_us : WAIT_LEAST_US;
-
-	return us < most_us ? us : most_us;
-}
-
 /* Adds the address where `to` says. The guard comes first: the address is never unguarded. */
 static int add(struct net *net, struct fip *f, const struct fip *to, ha_time now)
 {
@@ -642,7 +636,7 @@ static void note_removal(struct fip *f, ha_time now)
 	if (stood_us >= QUIET_US)
 		f->removals = 0;
 	f->removals += !same;
-	f->wait_us = same ? longer(f->wait_us, WAIT_MOST_US) : 0;
+	f->wait_us = same ? backoff_next_us(f->wait_us, WAIT_LEAST_US, WAIT_MOST_US) : 0;
 	f->silent = same || f->removals > REMOVALS_TOLD;
 	snprintf(text, sizeof(text), "%s: another program keeps removing it from %s",
 		 net_ip_format(ip, &f->address.ip), f->name);
@@ -716,7 +710,7 @@ static bool put_back(struct net *net, struct fip *f, const struct fip *to, ha_ti
 	}
 	snprintf(text, sizeof(text), "%s: cannot be added to %s: %s",
 		 net_ip_format(ip, &f->address.ip), to->name, strerrordesc_np(-r));
-	f->wait_us = longer(away == r ? f->wait_us : 0, REFUSED_US);
+	f->wait_us = backoff_next_us(away == r ? f->wait_us : 0, WAIT_LEAST_US, REFUSED_US);
 	set_away(f, r, text, ha_time_add(now, f->wait_us));
 	return false;
 }

@@ -8,6 +8,7 @@
 #include "rest/keeper_internal.h"
 #include "rest/login.h"
 #include "util/address.h"
+#include "util/backoff.h"
 #include "util/capability.h"
 #include "util/clock.h"
 #include "util/secret.h"
@@ -633,10 +634,7 @@ static void start_again(struct keeper *k)
 {
 	const struct keeper_options *o = k->options;
 
-	if (k->pause_us == 0)
-		k->pause_us = o->pause_first_us;
-	else
-		k->pause_us = 2 * k->pause_us < o->pause_max_us ? 2 * k->pause_us : o->pause_max_us;
+	k->pause_us = backoff_next_us(k->pause_us, o->pause_first_us, o->pause_max_us);
 	(void)sd_notify(0, "STATUS=The gateway has ended and is being restarted");
 	if (keeper_arm(k, &k->restart, k->pause_us, on_restart, k) < 0)
 		(void)sd_event_exit(k->event, EXIT_FAILURE);

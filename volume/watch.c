@@ -14,6 +14,7 @@
 #include "volume/plan.h"
 #include "volume/volume.h"
 
+#include "util/backoff.h"
 #include "util/clock.h"
 #include "util/log.h"
 
@@ -289,9 +290,7 @@ static void pause_after(struct care *v, enum step step)
 {
 	struct retry *r = retry_of(v, step);
 
-	r->pause_us = r->pause_us ? 2 * r->pause_us : PAUSE_FIRST_US;
-	if (r->pause_us > PAUSE_MAX_US)
-		r->pause_us = PAUSE_MAX_US;
+	r->pause_us = backoff_next_us(r->pause_us, PAUSE_FIRST_US, PAUSE_MAX_US);
 	r->step = step;
 	r->again = ha_time_add(clock_boot(), r->pause_us);
 }

@@ -5,6 +5,7 @@
 
 #include "agent/files/files.h"
 #include "include/config_take.h"
+#include "util/backoff.h"
 #include "util/clock.h"
 
 #include <errno.h>
@@ -17,9 +18,7 @@
 
 static void pause_fetching(struct apply *a)
 {
-	uint64_t pause = a->fetch_pause_us ? 2 * a->fetch_pause_us : FETCH_PAUSE_US;
-
-	a->fetch_pause_us = pause < FETCH_PAUSE_MAX_US ? pause : FETCH_PAUSE_MAX_US;
+	a->fetch_pause_us = backoff_next_us(a->fetch_pause_us, FETCH_PAUSE_US, FETCH_PAUSE_MAX_US);
 	a->fetch_at = ha_time_add(clock_boot(), a->fetch_pause_us);
 }
 

@@ -6,6 +6,7 @@
 #include "agent/fence/internal.h"
 
 #include "include/hb.h"
+#include "util/backoff.h"
 #include "util/clock.h"
 #include "util/log.h"
 
@@ -91,8 +92,7 @@ void fence_share_send(struct fencing *fencing, ha_time now)
 		send_report(fencing, n, &report);
 		fencing->share_at = ha_time_add(now, fencing->resend_us);
 	}
-	fencing->resend_us =
-		2 * fencing->resend_us < RESEND_MOST_US ? 2 * fencing->resend_us : RESEND_MOST_US;
+	fencing->resend_us = backoff_delay_us(1, fencing->resend_us, RESEND_MOST_US);
 }
 
 /* ---- receiving ---- */

@@ -4,6 +4,7 @@
 #include "agent/fence/fence.h"
 #include "agent/guard/watchdog.h"
 
+#include "util/backoff.h"
 #include "util/clock.h"
 #include "util/log.h"
 
@@ -87,7 +88,6 @@ static bool is_still_due(const struct power *power)
 
 static void try_later(struct power *power, const char *why)
 {
-	uint64_t pause_us = power->pause_us ? 2 * power->pause_us : AGAIN_MIN_US;
 	struct event event;
 
 	log_err("cannot switch off or reboot this node: %s", why);
@@ -95,7 +95,7 @@ static void try_later(struct power *power, const char *why)
 		say(power->host, &power->given, EVENT_FINAL_IMPOSSIBLE, why);
 		return;
 	}
-	power->pause_us = pause_us < AGAIN_MAX_US ? pause_us : AGAIN_MAX_US;
+	power->pause_us = backoff_next_us(power->pause_us, AGAIN_MIN_US, AGAIN_MAX_US);
 	power->again_at = ha_time_add(clock_boot(), power->pause_us);
 	event = event_of(power->host, &power->given, EVENT_POWER_FAILED, why);
 	event.arg[2] = power->pause_us;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/peers/companion.h"
 
+#include "util/backoff.h"
 #include "util/clock.h"
 
 #include <errno.h>
@@ -54,10 +55,9 @@ static void pause_after(struct companion *c, const char *why)
 {
 	ha_time now = clock_boot();
 
-	if (ha_time_since(now, c->started) >= RAN_WELL_US || c->pause_us == 0)
-		c->pause_us = c->pause_first_us;
-	else if (c->pause_us < c->pause_max_us)
-		c->pause_us = 2 * c->pause_us < c->pause_max_us ? 2 * c->pause_us : c->pause_max_us;
+	if (ha_time_since(now, c->started) >= RAN_WELL_US)
+		c->pause_us = 0;
+	c->pause_us = backoff_next_us(c->pause_us, c->pause_first_us, c->pause_max_us);
 	c->start_at = ha_time_add(now, c->pause_us);
 	c->ended(c->userdata, c->pause_us, why);
 }

@@ -3,6 +3,7 @@
  * with the agent. */
 #include "ctl/site/internal.h"
 
+#include "util/backoff.h"
 #include "util/clock.h"
 #include "util/parse.h"
 #include "util/port.h"
@@ -128,7 +129,7 @@ static void on_gone(struct carrier *carrier, const struct place *p)
 		*pause = 0;
 	if (!p->carried.full)
 		return;
-	*pause = *pause == 0 ? SLOW_FIRST_US : *pause * 2 < SLOW_MAX_US ? *pause * 2 : SLOW_MAX_US;
+	*pause = backoff_next_us(*pause, SLOW_FIRST_US, SLOW_MAX_US);
 	sites->slow[p->volume - 1].until = ha_time_add(now, *pause);
 }
 
