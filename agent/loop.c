@@ -23,11 +23,10 @@
 #include "agent/machine/kernel.h"
 #include "agent/machine/obstacle.h"
 #include "agent/machine/ports.h"
+#include "agent/modules.h"
 #include "agent/peers/arbiter.h"
-#include "agent/peers/channel.h"
 #include "agent/peers/disk_link.h"
 #include "agent/peers/etcd.h"
-#include "agent/peers/sites.h"
 #include "agent/resume.h"
 #include "agent/stage.h"
 #include "report/names.h"
@@ -669,24 +668,7 @@ static void serve_timers(struct agent *agent, ha_time now)
 {
 	if (ha_time_reached(net_deadline(agent->net), now))
 		serve_net(agent);
-	arbiters_dispatch(agent->arbiters, now);
-	kernel_dispatch(&agent->kernel, now);
-	channel_dispatch(agent->channel, now);
-	sites_dispatch(agent->sites, now);
-	etcd_link_dispatch(agent->etcd, now);
-	disk_link_dispatch(agent->disk, now);
-	volumes_dispatch(agent->volumes, now);
-	if (apply_dispatch(agent->apply, now)) {
-		agent->comes_back = true;
-		(void)sd_event_exit(agent->host.event,
-				    AGENT_EXIT_AGAIN); /* fails only if it has ended */
-	}
-	fencing_dispatch(agent->fencing, now);
-	power_dispatch(&agent->power, now);
-	if (ha_time_reached(monitor_deadline(agent->monitors), now))
-		monitor_dispatch(agent->monitors, now);
-	if (ha_time_reached(replicate_deadline(agent->records.replicate), now))
-		replicate_dispatch(agent->records.replicate, now);
+	modules_run_timers(agent, now);
 	housekeeping(agent, now);
 	if (ha_time_reached(agent->obstacles.look_at, now))
 		obstacles_look(&agent->obstacles);
@@ -698,19 +680,7 @@ static ha_time others_deadline(const struct agent *agent)
 {
 	ha_time t = net_deadline(agent->net);
 
-	t = ha_time_min(t, arbiters_deadline(agent->arbiters));
-	t = ha_time_min(t, kernel_deadline(&agent->kernel));
-	t = ha_time_min(t, fencing_deadline(agent->fencing));
-	t = ha_time_min(t, power_deadline(&agent->power));
-	t = ha_time_min(t, monitor_deadline(agent->monitors));
-	t = ha_time_min(t, channel_deadline(agent->channel));
-	t = ha_time_min(t, sites_deadline(agent->sites));
-	t = ha_time_min(t, etcd_link_deadline(agent->etcd));
-	t = ha_time_min(t, disk_link_deadline(agent->disk));
-	t = ha_time_min(t, volumes_deadline(agent->volumes));
-	t = ha_time_min(t, apply_deadline(agent->apply));
-	t = ha_time_min(t, replicate_deadline(agent->records.replicate));
-	t = ha_time_min(t, api_deadline(&agent->api));
+	t = ha_time_min(t, modules_next_deadline(agent));
 	t = ha_time_min(t, agent->house_at);
 	t = ha_time_min(t, agent->obstacles.look_at);
 	t = ha_time_min(t, watchdog_deadline(&agent->watchdog));
@@ -915,12 +885,7 @@ static int on_reload(sd_event_source *, const struct signalfd_siginfo *, void *u
 		return 0; /* the old keys stay in force, and the reason was logged */
 	turn_begin(agent);
 	hb_lan_set_keys(agent->lan, &keys);
-	kernel_set_keys(&agent->kernel, &keys);
-	channel_keys(agent->channel, &keys);
-	sites_keys(agent->sites, &keys);
-	etcd_link_reload(agent->etcd);
-	volumes_keys(agent->volumes, &keys);
-	databases_keys(agent->databases, &keys);
+	modules_set_keys(agent, &keys);
 	log_notice("read %s again: %u key%s, signing with %08" PRIx32, agent->host.config->key_file,
 		   keys.n, keys.n == 1 ? "" : "s", keys.id[0]);
 	hb_keys_wipe(&keys);

@@ -7,12 +7,8 @@
 #include "agent/agent.h"
 #include "agent/api/apply.h"
 
-#include "agent/peers/arbiter.h"
-#include "agent/peers/channel.h"
-#include "agent/peers/etcd.h"
-#include "agent/peers/sites.h"
-#include "agent/fence/fence.h"
 #include "agent/files/files.h"
+#include "agent/modules.h"
 #include "agent/resume.h"
 #include "agent/stage.h"
 #include "util/clock.h"
@@ -138,14 +134,7 @@ static int swap(struct agent *agent, uint64_t generation, char why[APPLY_PROBLEM
 	resource_look_new(agent, old);
 	obstacles_changed(&agent->obstacles, clock_boot()); /* before a new group is placed */
 	change_heartbeat(agent);
-	channel_reload(agent->channel);
-	sites_reload(agent->sites);
-	etcd_link_reload(agent->etcd);
-	volumes_reload(agent->volumes);
-	databases_reload(agent->databases);
-	arbiters_reload(agent->arbiters);
-	resource_report_macs(agent);
-	fencing_reload(agent->fencing);
+	modules_reload_config(agent);
 	roles_reload(&agent->roles, old);
 	(void)config_free(old);
 	return 0;
