@@ -49,7 +49,7 @@ static bool ask(struct work *w)
 	top_end_hold(w);
 	return drbd_look(w, &d) && drbd_is_ahead(w, &d, &ahead) &&
 	       printf("state %d %" PRIu64 "\n", ahead, d.behind_kib) > 0 &&
-	       site_look(w, &site, &site_ahead) &&
+	       site_query_drbd(w, &site, &site_ahead) &&
 	       printf("site %d %" PRIu64 "\n", site_ahead, site.behind_kib) > 0;
 }
 
@@ -150,7 +150,7 @@ static bool grow(struct work *w)
 	struct drbd d, site;
 	bool ahead;
 
-	return enlarge(w) && drbd_look(w, &d) && site_look(w, &site, &ahead) &&
+	return enlarge(w) && drbd_look(w, &d) && site_query_drbd(w, &site, &ahead) &&
 	       printf("sizes %" PRIu64 " %" PRIu64 "\n", d.size_kib, site.size_kib) > 0;
 }
 

@@ -73,7 +73,7 @@ static bool look_who_is_ahead(struct work *w, const struct volume *between, stru
 	return known;
 }
 
-bool site_look(struct work *w, struct drbd *ret, bool *ret_ahead)
+bool site_query_drbd(struct work *w, struct drbd *ret, bool *ret_ahead)
 {
 	struct volume between;
 
@@ -298,9 +298,10 @@ bool site_connect(struct work *w)
 	struct drbd d;
 	bool lost, yields;
 
-	if (!site_look(w, &d, &lost))
+	if (!site_query_drbd(w, &d, &lost))
 		return false;
-	(void)snprintf(numbers, sizeof numbers, "%.7s", w->said); /* DRBD's, read by site_look() */
+	(void)snprintf(numbers, sizeof numbers, "%.7s",
+		       w->said); /* DRBD's, read by site_query_drbd() */
 	if (!d.up || d.link != LINK_NONE)
 		return true;
 	volume_between(w->v, &between);

@@ -224,7 +224,7 @@ bool site_is_arranged(const struct volume *volume);
 /* Takes it down, when nothing is on it any more. */
 bool site_remove(struct work *work, bool urgent);
 /* The state of the resource between the sites, if it is there. */
-bool site_look(struct work *work, struct drbd *ret, bool *ret_ahead);
+bool site_query_drbd(struct work *work, struct drbd *ret, bool *ret_ahead);
 bool site_connect(struct work *work);
 bool site_cut(struct work *work);
 /* As drbd_settle(), drbd_await_cut(), if it is there. */

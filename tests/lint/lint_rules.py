@@ -37,6 +37,17 @@ def definitions(symbols, paths):
             if kind not in UNDEFINED and name != 'main'}
 
 
+def duplicates(symbols):
+    """A global symbol is defined in one file only, even if no program links both files."""
+    files = collections.defaultdict(list)
+    for path in sorted(symbols):
+        for name in definitions(symbols, [path]):
+            files[name].append(path)
+    for name, (first, *others) in files.items():
+        for path in others:
+            yield f'{path}: {name} is also defined in {first}'
+
+
 def purity(symbols):
     """Pure files call only each other and an allow-list: no clock, no I/O and no allocation."""
     pure = set()

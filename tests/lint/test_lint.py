@@ -129,6 +129,16 @@ def test_impure_call_and_cycle(repository):
     assert 'core/clock.c: calls time' in output and '4 files call each other' in output
 
 
+def test_duplicate_global_symbol(repository):
+    common = 'static int hidden; int main(void) { return hidden; }\n'
+    repository.write('one/a.c', common + 'int count; void probe(void) {}\n')
+    repository.write('two/b.c', common + 'void probe(void); void call(void) { probe(); }\n')
+    repository.lint('duplicates')
+    repository.write('two/b.c', common + 'int count; int probe(int n) { return n; }\n')
+    output = repository.lint('duplicates', fails=True)
+    assert re.findall(r'two/b.c: (\w+) is also defined in one/a.c', output) == ['count', 'probe']
+
+
 def write_two_sources(repository):
     repository.write('new/inner.h', '')
     repository.write('new/outer.h', '#include "new/inner.h"\n')
