@@ -29,11 +29,10 @@ $(STORIES:%=$(B)/obj/tests/unit/%.c): $(B)/obj/tests/unit/test_story_%.c: tests/
 $(STORIES:%=$(B)/obj/tests/unit/%.o): WARN += -Wno-conversion -Wno-sign-conversion -Wno-override-init -Wno-shadow -Wno-parentheses
 $(STORIES:%=$(B)/obj/tests/unit/%.o): %.o: %.c | cmocka
 	$(call say,CC,$<)$(CC) $(CPPFLAGS) $(CFLAGS) -MMD -MP -c -o $@ $<
+# The linker options for each FAKE() in a rule's first prerequisite (tests/unit/fake.h).
+wrap_fakes = $$(nm $< | sed -n 's/.* T __wrap_/-Wl,--wrap=/p')
 $(B)/test/test_%: $(B)/obj/tests/unit/test_%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
-	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS) $(CURL_LIBS) $(PQ_LIBS))
-# These have functions of their own that stand in for some of a file, whose others they use.
-STAND_INS := test_busy test_ctl_command test_ctl_fence test_manager test_manager_turns replay_site_said
-$(STAND_INS:%=$(B)/test/%): LDFLAGS += -Wl,-z,muldefs
+	$(call link,$(wrap_fakes) -lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS) $(CURL_LIBS) $(PQ_LIBS))
 $(B)/test/test_manager: | $(B)/bin/holdfast-manager
 $(B)/test/test_monitor: | $(B)/bin/holdfast-work
 check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files
@@ -57,7 +56,7 @@ check-model: ## exhaust the Promela model with spin, and its mutants
 FUZZ_TARGETS := $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c))
 FUZZ_REPLAY  := $(FUZZ_TARGETS:%=$(B)/test/replay_%)
 $(B)/test/replay_%: $(B)/obj/tests/fuzz/fuzz_%.o $(B)/obj/tests/fuzz/replay.o $(TEST_LIBS)
-	$(call link,$(EXPAT_LIBS) $(REST_LIBS) $(PQ_LIBS))
+	$(call link,$(wrap_fakes) $(EXPAT_LIBS) $(REST_LIBS) $(PQ_LIBS))
 check-fuzz: $(FUZZ_REPLAY) ## replay the fuzz corpora, and fuzz each target for a few seconds
 	$(needs) check
 	$(call pytest,-n auto tests/fuzz)

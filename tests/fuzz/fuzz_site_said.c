@@ -4,6 +4,7 @@
 #include "agent/api/internal.h"
 #include "manage/order.h"
 #include "util/parse.h"
+#include "tests/unit/fake.h"
 
 #include <assert.h>
 #include <setjmp.h>
@@ -14,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 static jmp_buf refused;
 
 /* In the place of the one that ends the process. */
-void refuse(const char *, const char *, ...)
+FAKE(void, refuse)(const char *, const char *, ...)
 {
 	longjmp(refused, 1);
 }

@@ -3,8 +3,9 @@
 #define HF_TESTS_UNIT_API_FAKES_H
 
 /* A core whose answers are a table, and a client that keeps what it is told. These functions stand
- * in for the real ones (STAND_INS in tests/tests.mk). */
+ * in for the real ones (tests/unit/fake.h). */
 #include "tests/unit/api_world.h"
+#include "tests/unit/fake.h"
 
 #define NODES 3
 #define ANY   NODE_NONE
@@ -26,58 +27,60 @@ static struct world {
 	unsigned int n_posted;
 } world;
 
-void core_self_info(const struct core *, ha_time, struct core_self_info *ret)
+FAKE(void, core_self_info)(const struct core *, ha_time, struct core_self_info *ret)
 {
 	*ret = world.self;
 }
 
-void core_peer_info(const struct core *, uint8_t node, ha_time, struct core_peer_info *ret)
+FAKE(void, core_peer_info)(const struct core *, uint8_t node, ha_time, struct core_peer_info *ret)
 {
 	*ret = world.peer[node];
 }
 
-void core_fence_info(const struct core *, uint8_t target, ha_time, struct core_fence_info *ret)
+FAKE(void, core_fence_info)
+(const struct core *, uint8_t target, ha_time, struct core_fence_info *ret)
 {
 	*ret = world.fence[target];
 }
 
-void core_group_info(const struct core *, uint16_t group, ha_time, struct core_group_info *ret)
+FAKE(void, core_group_info)
+(const struct core *, uint16_t group, ha_time, struct core_group_info *ret)
 {
 	*ret = world.group[group];
 }
 
-void core_cluster_info(const struct core *, ha_time, struct core_cluster_info *ret)
+FAKE(void, core_cluster_info)(const struct core *, ha_time, struct core_cluster_info *ret)
 {
 	*ret = world.cluster;
 }
 
-void core_monitor_info(const struct core *, uint16_t monitor, struct core_monitor_info *ret)
+FAKE(void, core_monitor_info)(const struct core *, uint16_t monitor, struct core_monitor_info *ret)
 {
 	assert_int_equal(monitor, 0);
 	*ret = world.monitor;
 }
 
-void core_site_info(const struct core *, ha_time, struct core_site_info *ret)
+FAKE(void, core_site_info)(const struct core *, ha_time, struct core_site_info *ret)
 {
 	*ret = (struct core_site_info){};
 }
 
-void core_disk_info(const struct core *, ha_time, struct core_disk_info *ret)
+FAKE(void, core_disk_info)(const struct core *, ha_time, struct core_disk_info *ret)
 {
 	*ret = (struct core_disk_info){};
 }
 
-enum resource_state core_resource_state(const struct core *, uint16_t resource, uint8_t node)
+FAKE(enum resource_state, core_resource_state)(const struct core *, uint16_t resource, uint8_t node)
 {
 	return world.resource[resource][node];
 }
 
-uint8_t core_paths(const struct core *, uint8_t, uint8_t)
+FAKE(uint8_t, core_paths)(const struct core *, uint8_t, uint8_t)
 {
 	return 1;
 }
 
-uint64_t core_newest(const struct core *, const struct request *about)
+FAKE(uint64_t, core_newest)(const struct core *, const struct request *about)
 {
 	return 100U + about->kind;
 }
@@ -115,7 +118,7 @@ struct ctl_call {
 
 static json_t *replies; /* all of a test, to be freed */
 
-bool ctl_reply_more(struct ctl_call *call, json_t *parameters)
+FAKE(bool, ctl_reply_more)(struct ctl_call *call, json_t *parameters)
 {
 	assert_false(call->ended);
 	(void)json_array_append_new(replies, parameters);
@@ -124,47 +127,47 @@ bool ctl_reply_more(struct ctl_call *call, json_t *parameters)
 	return true;
 }
 
-void ctl_replied(struct ctl_call *call, bool whole)
+FAKE(void, ctl_replied)(struct ctl_call *call, bool whole)
 {
 	assert_false(call->ended);
 	call->ended = true;
 	call->dropped = !whole;
 }
 
-void ctl_reply(struct ctl_call *call, json_t *parameters)
+FAKE(void, ctl_reply)(struct ctl_call *call, json_t *parameters)
 {
 	(void)json_array_append_new(replies, parameters);
 	call->last = parameters;
 	ctl_replied(call, true);
 }
 
-void ctl_reply_error(struct ctl_call *call, const char *error, json_t *parameters)
+FAKE(void, ctl_reply_error)(struct ctl_call *call, const char *error, json_t *parameters)
 {
 	call->error = strrchr(error, '.') + 1;
 	ctl_reply(call, parameters);
 }
 
-void ctl_reply_invalid(struct ctl_call *call, const char *)
+FAKE(void, ctl_reply_invalid)(struct ctl_call *call, const char *)
 {
 	ctl_reply_error(call, "org.varlink.service.InvalidParameter", NULL);
 }
 
-const char *ctl_call_method(const struct ctl_call *call)
+FAKE(const char *, ctl_call_method)(const struct ctl_call *call)
 {
 	return call->method;
 }
 
-bool ctl_call_wants_more(const struct ctl_call *call)
+FAKE(bool, ctl_call_wants_more)(const struct ctl_call *call)
 {
 	return call->more;
 }
 
-const void *ctl_call_client(const struct ctl_call *call)
+FAKE(const void *, ctl_call_client)(const struct ctl_call *call)
 {
 	return call;
 }
 
-uid_t ctl_call_uid(const struct ctl_call *)
+FAKE(uid_t, ctl_call_uid)(const struct ctl_call *)
 {
 	return 1017;
 }
@@ -203,12 +206,12 @@ static inline void host_stays(struct host *)
 {
 }
 
-uint64_t store_events_lost(const struct store *)
+FAKE(uint64_t, store_events_lost)(const struct store *)
 {
 	return 0;
 }
 
-void look(struct question *question)
+FAKE(void, look)(struct question *question)
 {
 	board_write(&api, false);
 	facts_collect(question);

@@ -15,7 +15,7 @@ static const struct request_id later_one = {.incarnation = 9, .number = 6};
 
 static struct ctl_call call;
 
-char *ctl_call_giver(const struct ctl_call *, char giver[CTL_GIVER_SIZE])
+FAKE(char *, ctl_call_giver)(const struct ctl_call *, char giver[CTL_GIVER_SIZE])
 {
 	giver[0] = '\0';
 	return giver;
@@ -43,14 +43,16 @@ static void ask(struct ctl_call *asker, const struct asking *asking, question_fn
 	ctl_reply(process.call, answer(&q));
 }
 
-void manager_ask(struct manager *, struct ctl_call *asker, const struct asking *asking, json_t *)
+FAKE(void, manager_ask)
+(struct manager *, struct ctl_call *asker, const struct asking *asking, json_t *)
 {
 	if (setjmp(process.end) == 0)
 		ask(asker, asking, answer_command);
 }
 
-void manager_check(struct manager *, struct ctl_call *asker, const struct asking *asking,
-		   json_t *parameters, manager_checked_fn *go_on)
+FAKE(void, manager_check)
+(struct manager *, struct ctl_call *asker, const struct asking *asking, json_t *parameters,
+ manager_checked_fn *go_on)
 {
 	int end = setjmp(process.end);
 
@@ -60,13 +62,13 @@ void manager_check(struct manager *, struct ctl_call *asker, const struct asking
 		go_on(&api, asker, parameters, &process.checked);
 }
 
-void hand_back(struct word word)
+FAKE(void, hand_back)(struct word word)
 {
 	process.checked = word;
 	longjmp(process.end, HANDED_BACK);
 }
 
-void look_later(struct question *question)
+FAKE(void, look_later)(struct question *question)
 {
 	assert_in_range(++process.waits, 1, 5);
 	if (process.waits == 5)
@@ -74,17 +76,17 @@ void look_later(struct question *question)
 	look(question);
 }
 
-void take_turn(enum lane lane)
+FAKE(void, take_turn)(enum lane lane)
 {
 	assert_int_equal(lane, LANE_ASIDE);
 }
 
-void reply_more(json_t *parameters)
+FAKE(void, reply_more)(json_t *parameters)
 {
 	(void)ctl_reply_more(process.call, parameters);
 }
 
-void refuse(const char *answer, const char *format, ...)
+FAKE(void, refuse)(const char *answer, const char *format, ...)
 {
 	char message[512];
 	va_list args;

@@ -63,12 +63,13 @@ static const struct around {
 static struct around around;
 static struct ctl_call call;
 
-void watchdog_status(const struct own_watchdog *, ha_time, struct watchdog_status *ret)
+FAKE(void, watchdog_status)(const struct own_watchdog *, ha_time, struct watchdog_status *ret)
 {
 	*ret = around.watchdog;
 }
 
-int fencing_order(struct fencing *, const struct fence_order_by_hand *order, char why[FENCE_WHY])
+FAKE(int, fencing_order)
+(struct fencing *, const struct fence_order_by_hand *order, char why[FENCE_WHY])
 {
 	if (around.refuse < 0) {
 		(void)snprintf(why, FENCE_WHY, "it is being fenced already");
@@ -79,24 +80,24 @@ int fencing_order(struct fencing *, const struct fence_order_by_hand *order, cha
 	return 0;
 }
 
-bool fencing_forget(struct fencing *, const void *userdata)
+FAKE(bool, fencing_forget)(struct fencing *, const void *userdata)
 {
 	assert_ptr_equal(userdata, around.order.userdata);
 	around.n_forgotten++;
 	return true;
 }
 
-const struct fence_device *fencing_device(const struct fencing *, size_t i)
+FAKE(const struct fence_device *, fencing_device)(const struct fencing *, size_t i)
 {
 	return i < COUNT(around.devices) ? &around.devices[i] : NULL;
 }
 
-void fencing_summary(const struct fencing *, uint8_t, struct fence_summary *ret)
+FAKE(void, fencing_summary)(const struct fencing *, uint8_t, struct fence_summary *ret)
 {
 	*ret = (struct fence_summary){.verification = FENCE_SEEN_ON};
 }
 
-const struct fence_record *fencing_record(const struct fencing *, size_t i)
+FAKE(const struct fence_record *, fencing_record)(const struct fencing *, size_t i)
 {
 	return i < COUNT(around.records) ? &around.records[i] : NULL;
 }
@@ -271,17 +272,17 @@ TEST(watchdog, begin, world_end)
 }
 
 /* There is one event. */
-uint64_t event_ring_first(const struct event_ring *)
+FAKE(uint64_t, event_ring_first)(const struct event_ring *)
 {
 	return 0;
 }
 
-uint64_t event_ring_end(const struct event_ring *)
+FAKE(uint64_t, event_ring_end)(const struct event_ring *)
 {
 	return 1;
 }
 
-bool event_ring_read(const struct event_ring *, uint64_t, struct event_record *ret)
+FAKE(bool, event_ring_read)(const struct event_ring *, uint64_t, struct event_record *ret)
 {
 	const struct event_names names = names_of(&config);
 

@@ -7,6 +7,7 @@
 #include "tests/unit/as_root.h"
 #include "tests/unit/api_world.h"
 #include "tests/unit/ctl_world.h"
+#include "tests/unit/fake.h"
 #include "tests/unit/host_world.h"
 
 #include <sys/mman.h>
@@ -347,11 +348,11 @@ TEST(oneway, begin, end)
 #define TURNS	     1500
 #define CONFIG_TURNS 100 /* so many have the same configuration */
 
-void facts_collect(const struct question *)
+FAKE(void, facts_collect)(const struct question *)
 {
 }
 
-uint64_t line_say(struct word)
+FAKE(uint64_t, line_say)(struct word)
 {
 	return (uint64_t)usleep(100); /* the board is written anew in any case */
 }
@@ -379,17 +380,17 @@ static void write_turn(unsigned int turn)
 }
 
 /* The shared core holds only a byte pattern. A real query would use its bytes as array indices. */
-void core_disk_info(const struct core *, ha_time, struct core_disk_info *ret)
+FAKE(void, core_disk_info)(const struct core *, ha_time, struct core_disk_info *ret)
 {
 	*ret = (struct core_disk_info){};
 }
 
-void core_peer_info(const struct core *, uint8_t, ha_time, struct core_peer_info *ret)
+FAKE(void, core_peer_info)(const struct core *, uint8_t, ha_time, struct core_peer_info *ret)
 {
 	*ret = (struct core_peer_info){};
 }
 
-void core_self_info(const struct core *, ha_time, struct core_self_info *ret)
+FAKE(void, core_self_info)(const struct core *, ha_time, struct core_self_info *ret)
 {
 	*ret = (struct core_self_info){};
 }

@@ -22,27 +22,27 @@ static struct ctl_call call;
 
 /* ---- the agent ---- */
 
-bool ctl_call_is_oneway(const struct ctl_call *c)
+FAKE(bool, ctl_call_is_oneway)(const struct ctl_call *c)
 {
 	return c->oneway;
 }
 
-enum ctl_access ctl_call_access(const struct ctl_call *c)
+FAKE(enum ctl_access, ctl_call_access)(const struct ctl_call *c)
 {
 	return c->viewer ? CTL_ACCESS_VIEW : CTL_ACCESS_ADMIN;
 }
 
-const char *ctl_call_origin(const struct ctl_call *c)
+FAKE(const char *, ctl_call_origin)(const struct ctl_call *c)
 {
 	return c->viewer ? "n2" : NULL;
 }
 
-int ctl_call_socket(const struct ctl_call *)
+FAKE(int, ctl_call_socket)(const struct ctl_call *)
 {
 	return api.board_fd; /* any descriptor */
 }
 
-int store_events_fd(const struct store *)
+FAKE(int, store_events_fd)(const struct store *)
 {
 	return api.board_fd;
 }
@@ -55,7 +55,7 @@ static void record(struct host *, const struct event *event)
 	board_heard(&api, event, &newest);
 }
 
-uint64_t store_origin_newest(const struct store *, uint8_t)
+FAKE(uint64_t, store_origin_newest)(const struct store *, uint8_t)
 {
 	return newest.origin_number;
 }
@@ -84,7 +84,7 @@ static struct {
 	void *userdata;
 } program;
 
-int program_find(const char *, char ret[PATH_MAX])
+FAKE(int, program_find)(const char *, char ret[PATH_MAX])
 {
 	if (program.missing)
 		return -ENOENT;
@@ -92,7 +92,8 @@ int program_find(const char *, char ret[PATH_MAX])
 	return 0;
 }
 
-int proc_job_run(struct proc_jobs *, const struct proc_program *p, proc_done_fn *done, void *data)
+FAKE(int, proc_job_run)
+(struct proc_jobs *, const struct proc_program *p, proc_done_fn *done, void *data)
 {
 	program.socket = dup(p->input);
 	program.done = done;
@@ -101,7 +102,7 @@ int proc_job_run(struct proc_jobs *, const struct proc_program *p, proc_done_fn 
 	return (int)++program.starts;
 }
 
-void proc_job_end(struct proc_jobs *, uint32_t)
+FAKE(void, proc_job_end)(struct proc_jobs *, uint32_t)
 {
 	program.told_to_end = true;
 }
